@@ -122,6 +122,12 @@ public interface IMetadataStore : IAsyncDisposable
     /// <summary>The wrapped keys of the store, a handful, in order of number: a new root key has to wrap them anew, see <see cref="RewrapStoreKey"/>.</summary>
     ValueTask<ImmutableArray<StoreKeyRecord>> ListStoreKeysAsync(CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Returns a store property, or null if it is not set. Properties are small values that describe this database, such as its ownership token.
+    /// Backups and exports do not include them. Use <see cref="UpdateProperty"/> to change one.
+    /// </summary>
+    ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken) => ValueTask.FromResult<string?>(null);
+
     /// <summary>How far the last pass of lifecycle rules came; null when it came to its end. See <see cref="SetLifecyclePlace"/>.</summary>
     ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken);
 

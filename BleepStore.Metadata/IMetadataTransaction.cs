@@ -173,6 +173,12 @@ public interface IMetadataTransaction
     /// <summary>Inserts or replaces by number.</summary>
     void PutStoreKey(int id, ReadOnlyMemory<byte> wrappedKey);
 
+    /// <summary>Returns a store property, or null if it is not set.</summary>
+    string? FindProperty(string name) => null;
+
+    /// <summary>Sets a store property. A null value deletes it.</summary>
+    void PutProperty(string name, string? value) => throw new NotSupportedException("This metadata engine does not support store properties.");
+
     /// <summary>Keeps the one place of the lifecycle pass; null removes it.</summary>
     void PutLifecyclePlace(LifecyclePlace? place);
 

@@ -277,6 +277,10 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
         => ReadAsync(_state.StoreKeys.From(0).Select(row => new StoreKeyRecord(row.Key, row.Value)).ToImmutableArray(), cancellationToken);
 
     /// <inheritdoc/>
+    public ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken)
+        => ReadAsync(_state.Properties.Find(name), cancellationToken);
+
+    /// <inheritdoc/>
     public ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken) => ReadAsync(_state.LifecyclePlace, cancellationToken);
 
     /// <inheritdoc/>

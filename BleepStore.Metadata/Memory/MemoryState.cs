@@ -75,6 +75,8 @@ internal sealed record MemoryState
 
     public OrderedMap<int, ReadOnlyMemory<byte>> StoreKeys { get; init; } = new(Comparer<int>.Default, key => key.Length);
 
+    public OrderedMap<string, string> Properties { get; init; } = new(KeyOrder.Instance, value => 2L * value.Length);
+
     /// <summary>How far the pass of lifecycle rules has come.</summary>
     public LifecyclePlace? LifecyclePlace { get; init; }
 
@@ -85,7 +87,7 @@ internal sealed record MemoryState
         => Buckets.SizeBytes + Counters.SizeBytes + Objects.SizeBytes + Versions.SizeBytes + VersionOrders.SizeBytes + Uploads.SizeBytes + Parts.SizeBytes + Manifests.SizeBytes
         + CompletedUploads.SizeBytes + CompletedByTime.SizeBytes + Operations.SizeBytes + OperationsByOrder.SizeBytes + BlobOwners.SizeBytes
         + Backends.SizeBytes + InlineBodies.SizeBytes + Garbage.SizeBytes + Outbox.SizeBytes + DeadLetters.SizeBytes + Accounts.SizeBytes + Credentials.SizeBytes
-        + Boots.SizeBytes + Identities.SizeBytes + StoreKeys.SizeBytes;
+        + Boots.SizeBytes + Identities.SizeBytes + StoreKeys.SizeBytes + Properties.SizeBytes;
 
     private static long Bytes(IdentityRecord record)
         => 512L + (2 * (record.Document?.Length ?? 0)) + record.InlinePolicies.Sum(pair => 2L * pair.Value.Length);

@@ -319,6 +319,13 @@ internal sealed class MemoryTransaction : IMetadataTransaction
         => _state = _state with { StoreKeys = _state.StoreKeys.With(id, wrappedKey.ToArray()) };
 
     /// <inheritdoc/>
+    public string? FindProperty(string name) => _state.Properties.Find(name);
+
+    /// <inheritdoc/>
+    public void PutProperty(string name, string? value)
+        => _state = _state with { Properties = value is null ? _state.Properties.Without(name) : _state.Properties.With(name, value) };
+
+    /// <inheritdoc/>
     public void PutLifecyclePlace(LifecyclePlace? place) => _state = _state with { LifecyclePlace = place };
 
     /// <inheritdoc/>

@@ -37,6 +37,7 @@ internal enum RowKind : byte
     LifecyclePlace = 0x44,
     Boot = 0x45,
     Server = 0x46,
+    Property = 0x47,
 
     /// <summary>The keys that a commit changed while somebody copies all rows.</summary>
     Copied = 0x50,
@@ -107,6 +108,8 @@ internal static class RowKeys
         => Begin(RowKind.Identity).Text(accountId).Number((int)kind).Last(name).Build();
 
     public static RowKey StoreKey(int id) => Begin(RowKind.StoreKey).Number(id).Build();
+
+    public static RowKey Property(string name) => Begin(RowKind.Property).Last(name).Build();
 
     public static RowKey LifecyclePlace() => First(RowKind.LifecyclePlace);
 

@@ -64,6 +64,8 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     private readonly SqliteStatement _boots = database.Prepare("SELECT node, boot, swept FROM boots WHERE node = ? ORDER BY boot");
     private readonly SqliteStatement _storeKey = database.Prepare("SELECT wrapped FROM store_keys WHERE id = ?");
     private readonly SqliteStatement _storeKeys = database.Prepare("SELECT id, wrapped FROM store_keys ORDER BY id");
+    private readonly SqliteStatement _hasProperties = database.Prepare("SELECT 1 FROM sqlite_master WHERE name = 'properties'");
+    private readonly SqliteStatement _property = database.Prepare("SELECT value FROM properties WHERE name = ?");
     private readonly SqliteStatement _lifecyclePlace = database.Prepare("SELECT record FROM lifecycle_place");
     private readonly SqliteStatement _backends = database.Prepare("SELECT name FROM backends WHERE blobs > 0 AND name <> '' ORDER BY name");
 
@@ -255,6 +257,9 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
 
     public List<StoreKeyRecord> ListStoreKeys()
         => _storeKeys.All(int.MaxValue, row => new StoreKeyRecord((int)row.Int64(0), row.Bytes(1).ToArray()));
+
+    // A database opened read-only is not migrated, so the table may not exist.
+    public string? FindProperty(string name) => _hasProperties.First(_ => true) ? _property.Bind(name).First(row => row.Text(0)) : null;
 
     public LifecyclePlace? FindLifecyclePlace() => _lifecyclePlace.First(row => LifecyclePlaceEncoding.Decode(row.Bytes(0)));
 

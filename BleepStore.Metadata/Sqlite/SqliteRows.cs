@@ -124,6 +124,10 @@ internal sealed class SqliteRows(SqliteDatabase database)
 
     public SqliteStatement PutStoreKey { get; } = database.Prepare("INSERT OR REPLACE INTO store_keys (id, wrapped) VALUES (?, ?)");
 
+    public SqliteStatement PutProperty { get; } = database.Prepare("INSERT OR REPLACE INTO properties (name, value) VALUES (?, ?)");
+
+    public SqliteStatement DeleteProperty { get; } = database.Prepare("DELETE FROM properties WHERE name = ?");
+
     public SqliteStatement PutLifecyclePlace { get; } = database.Prepare("INSERT OR REPLACE INTO lifecycle_place (id, record) VALUES (1, ?)");
 
     public SqliteStatement DeleteLifecyclePlace { get; } = database.Prepare("DELETE FROM lifecycle_place");

@@ -78,6 +78,7 @@ internal static class SqliteSchema
         ALTER TABLE meta ADD COLUMN dead_letters INTEGER NOT NULL DEFAULT 0;
         UPDATE meta SET events = (SELECT count(*) FROM outbox);
         """,
+        "CREATE TABLE properties (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;",
     ];
 
     /// <summary>Makes the tables of a new file, or checks that an old one can be read and brings it to this format.</summary>

@@ -40,6 +40,19 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
+    public async Task A_property_changes_only_from_its_expected_value()
+    {
+        (await ExecuteAsync(new UpdateProperty { Time = Now(), Name = "a/1", Expected = null, Value = "é" })).ShouldBeTrue();
+        (await ExecuteAsync(new UpdateProperty { Time = Now(), Name = "a/1", Expected = null, Value = "lost" })).ShouldBeFalse();
+        (await ExecuteAsync(new UpdateProperty { Time = Now(), Name = "a/1", Expected = "other", Value = null })).ShouldBeFalse();
+        (await Store.FindPropertyAsync("a/1", Cancellation)).ShouldBe("é");
+        (await Store.FindPropertyAsync("a", Cancellation)).ShouldBeNull();
+
+        (await ExecuteAsync(new UpdateProperty { Time = Now(), Name = "a/1", Expected = "é", Value = null })).ShouldBeTrue();
+        (await Store.FindPropertyAsync("a/1", Cancellation)).ShouldBeNull();
+    }
+
+    [Fact]
     public async Task A_boot_is_larger_than_any_that_store_or_root_remembers()
     {
         (await ExecuteAsync(new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 0 })).ShouldBe(1u);

@@ -104,6 +104,9 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
     public ValueTask<ImmutableArray<StoreKeyRecord>> ListStoreKeysAsync(CancellationToken cancellationToken)
         => Span.EndAsync(Start("ListStoreKeys"), inner.ListStoreKeysAsync(cancellationToken));
 
+    public ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken)
+        => Span.EndAsync(Start("FindProperty"), inner.FindPropertyAsync(name, cancellationToken));
+
     public ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken)
         => Span.EndAsync(Start("FindLifecyclePlace"), inner.FindLifecyclePlaceAsync(cancellationToken));
 

@@ -1,0 +1,12 @@
+namespace BleepStore.Metadata.Sqlite;
+
+/// <summary>Row operations for store properties.</summary>
+internal sealed partial class SqliteTransaction
+{
+    /// <inheritdoc/>
+    public string? FindProperty(string name) => _queries.FindProperty(name);
+
+    /// <inheritdoc/>
+    public void PutProperty(string name, string? value)
+        => Write(value is null ? _rows.DeleteProperty.Bind(name) : _rows.PutProperty.Bind(name).Bind(value));
+}
