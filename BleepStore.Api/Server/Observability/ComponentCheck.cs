@@ -8,6 +8,9 @@ internal sealed record ComponentHealth(string? Error, TimeSpan Latency)
     /// <summary>True for a component that requests do not wait for: without it the server is degraded, and serves.</summary>
     public bool IsBeside { get; init; }
 
+    /// <summary>A description of the problem that is safe to show to unauthenticated clients.</summary>
+    public string? PublicMessage { get; init; }
+
     public bool CanServe => Error is null || IsBeside;
 }
 

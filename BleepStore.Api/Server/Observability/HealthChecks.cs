@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.Events;
 using BleepStore.Metadata;
 using BleepStore.Storage;
@@ -19,7 +20,9 @@ internal sealed record HealthReport(ImmutableArray<KeyValuePair<string, Componen
 /// Asks metadata and storage whether they can serve. One round answers all who ask while it runs and for a second after it, so that
 /// nobody can load the store by asking.
 /// </summary>
-internal sealed class HealthChecks(IMetadataStore metadata, IObjectStorage storage, TimeProvider time, ILogger<HealthChecks> logger, EventDelivery? delivery = null)
+internal sealed class HealthChecks(
+    IMetadataStore metadata, IObjectStorage storage, TimeProvider time, ILogger<HealthChecks> logger, EventDelivery? delivery = null,
+    IEnumerable<IHealthCondition>? conditions = null)
 {
     internal static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
 
@@ -47,9 +50,16 @@ internal sealed class HealthChecks(IMetadataStore metadata, IObjectStorage stora
         }
     }
 
+    private static KeyValuePair<string, ComponentHealth> Evaluate(IHealthCondition condition)
+    {
+        var problem = condition.FindProblem();
+        return KeyValuePair.Create(condition.Name, new ComponentHealth(problem, TimeSpan.Zero) { IsBeside = true, PublicMessage = problem });
+    }
+
     private async Task<HealthReport> RunAsync()
     {
         var components = await Task.WhenAll(_checks.Select(async check => KeyValuePair.Create(check.Name, await check.CheckAsync())));
+        components = [.. components, .. (conditions ?? []).Select(Evaluate)];
         _finishedAt = time.GetTimestamp();
         return new HealthReport(delivery?.HasTargets == true
             ? [.. components, KeyValuePair.Create("queue", new ComponentHealth(delivery.FindFault(), TimeSpan.Zero) { IsBeside = true })]

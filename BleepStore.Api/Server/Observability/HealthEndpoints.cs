@@ -53,6 +53,11 @@ internal sealed class HealthEndpoints(HealthChecks checks, Func<bool> isReady, b
                 json.WriteStartObject(name);
                 json.WriteString("status", component.Error is null ? "ok" : component.IsBeside ? "degraded" : "error");
                 json.WriteNumber("latency_ms", Math.Round(component.Latency.TotalMilliseconds, 3));
+                if (component.PublicMessage is { } message)
+                {
+                    json.WriteString("message", message);
+                }
+
                 json.WriteEndObject();
             }
 

@@ -1,0 +1,17 @@
+namespace BleepStore.Api.Maintenance;
+
+/// <summary>
+/// A component whose problems need an operator but do not stop the server from serving requests. Every registered condition appears under
+/// <c>checks</c> in <c>/health</c>. A problem changes the status to <c>degraded</c>; the HTTP status stays 200.
+/// </summary>
+internal interface IHealthCondition
+{
+    /// <summary>The key under <c>checks</c>, in snake case.</summary>
+    string Name { get; }
+
+    /// <summary>
+    /// Returns what is wrong and what to do about it, or null if the component is healthy. Must be thread-safe and must not block.
+    /// Unauthenticated clients can read the text, so it must not contain paths, addresses, or exception messages.
+    /// </summary>
+    string? FindProblem();
+}
