@@ -3,9 +3,7 @@ using System.Globalization;
 
 namespace BleepStore.Storage;
 
-/// <summary>
-/// Names one blob for ever: node (4 bytes), boot (4 bytes) and sequence (8 bytes), written as 32 hex digits. Never reused.
-/// </summary>
+/// <summary>A unique blob identifier: node (4 bytes), boot (4 bytes) and sequence (8 bytes), formatted as 32 hex digits. Never reused.</summary>
 /// <param name="Value">The 16 bytes as a big-endian number: node in the top 32 bits, then boot, then sequence.</param>
 public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
 {
@@ -14,22 +12,21 @@ public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
     /// <summary>Length of the text form in characters.</summary>
     public const int TextLength = 32;
 
-    /// <summary>An id from its three parts.</summary>
     public BlobId(uint node, uint boot, ulong sequence)
         : this(new UInt128(((ulong)node << 32) | boot, sequence))
     {
     }
 
-    /// <summary>The number the store gave to the node that made the id; 0 embedded.</summary>
+    /// <summary>The number of the node that created the id; 0 for an embedded store.</summary>
     public uint Node => (uint)(Value >> 96);
 
-    /// <summary>Which start of that node made the id; never repeats, even when metadata or storage root was restored.</summary>
+    /// <summary>The boot number of that node, which increases each time the node starts.</summary>
     public uint Boot => (uint)((Value >> 64) & uint.MaxValue);
 
-    /// <summary>The count within the boot.</summary>
+    /// <summary>The sequence number within the boot.</summary>
     public ulong Sequence => (ulong)(Value & ulong.MaxValue);
 
-    /// <summary>Reads the text form; false when it is not exactly 32 lower-case hex digits.</summary>
+    /// <summary>Parses an id. Returns false unless the text is exactly 32 lowercase hex digits.</summary>
     public static bool TryParse(ReadOnlySpan<char> text, out BlobId id)
     {
         id = default;
@@ -45,7 +42,7 @@ public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
     /// <inheritdoc/>
     public int CompareTo(BlobId other) => Value.CompareTo(other.Value);
 
-    /// <summary>The 32 lower-case hex digits.</summary>
+    /// <summary>Formats the id as 32 lowercase hex digits.</summary>
     public override string ToString() => Value.ToString("x32", CultureInfo.InvariantCulture);
 
     /// <summary>Orders by node, boot and sequence.</summary>

@@ -5,9 +5,7 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage;
 
-/// <summary>
-/// A set of blob ids, a bit for each: the ids of one boot count up, so that a million take some 130 KB. Thread safe.
-/// </summary>
+/// <summary>A thread-safe bitmap of blob ids. Ids are sequential within a boot, so a million ids take about 130 KB.</summary>
 internal sealed class BlobIdSet
 {
     private const int PageBits = 12;
@@ -29,7 +27,7 @@ internal sealed class BlobIdSet
         }
     }
 
-    /// <summary>Adds an id; false when it was there.</summary>
+    /// <summary>Adds an id. Returns false if it was already present.</summary>
     public bool Add(BlobId id)
     {
         lock (_lock)
@@ -47,7 +45,7 @@ internal sealed class BlobIdSet
         }
     }
 
-    /// <summary>Removes an id; false when it was not there.</summary>
+    /// <summary>Removes an id. Returns false if it was not present.</summary>
     public bool Remove(BlobId id)
     {
         lock (_lock)
@@ -73,7 +71,6 @@ internal sealed class BlobIdSet
         }
     }
 
-    /// <summary>Adds all ids of another set.</summary>
     public void UnionWith(BlobIdSet other)
     {
         foreach (var id in other.ToArray())
@@ -82,7 +79,7 @@ internal sealed class BlobIdSet
         }
     }
 
-    /// <summary>The ids in order.</summary>
+    /// <summary>Returns the ids in ascending order.</summary>
     public BlobId[] ToArray()
     {
         lock (_lock)
@@ -105,7 +102,8 @@ internal sealed class BlobIdSet
     }
 
     /// <summary>
-    /// The set as bytes: pages of 16 bytes of number, big-endian, and 512 of bits, little-endian, compressed; then their CRC-32C.
+    /// Serializes the set as compressed pages followed by their CRC-32C. Each page is a 16-byte big-endian page number and a 512-byte little-endian
+    /// bitmap.
     /// </summary>
     public byte[] ToBytes()
     {
@@ -134,13 +132,13 @@ internal sealed class BlobIdSet
         return bytes.ToArray();
     }
 
-    /// <summary>Reads what <see cref="ToBytes"/> wrote.</summary>
-    /// <exception cref="InvalidDataException">It is something else.</exception>
+    /// <summary>Deserializes the output of <see cref="ToBytes"/>.</summary>
+    /// <exception cref="InvalidDataException">The data is corrupt or truncated.</exception>
     public static BlobIdSet Parse(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.Length < sizeof(uint) || BinaryPrimitives.ReadUInt32LittleEndian(bytes.Span[^sizeof(uint)..]) != Crc32C.Append(0, bytes.Span[..^sizeof(uint)]))
         {
-            throw new InvalidDataException("A set of blob ids fails its checksum.");
+            throw new InvalidDataException("The blob id set has an invalid checksum.");
         }
 
         var set = new BlobIdSet();
@@ -150,7 +148,7 @@ internal sealed class BlobIdSet
         {
             if (read < PageBytes)
             {
-                throw new InvalidDataException("A set of blob ids is cut short.");
+                throw new InvalidDataException("The blob id set is truncated.");
             }
 
             var words = new ulong[PageWords];

@@ -1,22 +1,19 @@
 namespace BleepStore.Storage;
 
-/// <summary>
-/// Lets a test end the process exactly between two steps of a write, so that recovery from every such state can be shown.
-/// </summary>
+/// <summary>Lets recovery tests terminate the process between two specific steps of a write.</summary>
 public interface ICrashPoints
 {
-    /// <summary>Called when the named step has just been done. Thread safe; costs nothing in production.</summary>
+    /// <summary>Called after the named step completes. Thread-safe; a no-op in production.</summary>
     void Hit(string name);
 }
 
-/// <summary>The crash points of production: none.</summary>
+/// <summary>The no-op implementation used in production.</summary>
 public sealed class NoCrashPoints : ICrashPoints
 {
     private NoCrashPoints()
     {
     }
 
-    /// <summary>The one instance.</summary>
     public static NoCrashPoints Instance { get; } = new();
 
     /// <inheritdoc/>
@@ -25,45 +22,45 @@ public sealed class NoCrashPoints : ICrashPoints
     }
 }
 
-/// <summary>The names that the storage backends give to <see cref="ICrashPoints.Hit"/>, in the order of a write.</summary>
+/// <summary>The names that storage backends pass to <see cref="ICrashPoints.Hit"/>, in execution order.</summary>
 public static class BlobCrashPoints
 {
-    /// <summary>All bytes were handed to the kernel; nothing is durable.</summary>
+    /// <summary>The data is written but not synced.</summary>
     public const string Written = "blob.written";
 
-    /// <summary>The temporary file is durable, under its temporary name.</summary>
+    /// <summary>The temporary file is synced but not renamed.</summary>
     public const string Synced = "blob.synced";
 
-    /// <summary>The blob has its name, which a loss of power may still undo.</summary>
+    /// <summary>The file is renamed, but the directory is not synced.</summary>
     public const string Renamed = "blob.renamed";
 
-    /// <summary>The blob is durable; nobody was told yet.</summary>
+    /// <summary>The blob is durable, but the write is not acknowledged.</summary>
     public const string DirectorySynced = "blob.directory-synced";
 
-    /// <summary>The blob was unlinked, which a loss of power may still undo.</summary>
+    /// <summary>The file is unlinked, but the directory is not synced.</summary>
     public const string Deleted = "blob.deleted";
 
-    /// <summary>The blob is gone for good; nobody was told yet.</summary>
+    /// <summary>The deletion is durable but not acknowledged.</summary>
     public const string DeleteSynced = "blob.delete-synced";
 
-    /// <summary>The entries of a group were handed to the kernel, behind what a pack holds already; nothing of them is durable.</summary>
+    /// <summary>A batch of entries is appended to a pack but not synced.</summary>
     public const string PackWritten = "pack.written";
 
-    /// <summary>The group is durable, its pack's name included; nobody was told yet.</summary>
+    /// <summary>The batch and the pack's directory entry are durable, but the writes are not acknowledged.</summary>
     public const string PackSynced = "pack.synced";
 
-    /// <summary>Entries were marked dead in their pack, which a loss of power may still undo.</summary>
+    /// <summary>Pack entries are marked as deleted, but the marks are not synced.</summary>
     public const string PackMarked = "pack.marked";
 
-    /// <summary>The marks are durable; nobody was told yet.</summary>
+    /// <summary>The deletion marks are durable but not acknowledged.</summary>
     public const string PackDeleted = "pack.deleted";
 
-    /// <summary>What lives in a pack was copied to a file that is durable, under its temporary name.</summary>
+    /// <summary>A pack's live entries are copied to a temporary file and synced.</summary>
     public const string PackCopied = "pack.copied";
 
-    /// <summary>The copy took the pack's name, which a loss of power may still undo.</summary>
+    /// <summary>The compacted file is renamed over the pack, but the directory is not synced.</summary>
     public const string PackReplaced = "pack.replaced";
 
-    /// <summary>The copy is in force for good; its table is not written yet.</summary>
+    /// <summary>The compacted pack is durable, but its table is not written.</summary>
     public const string PackCompacted = "pack.compacted";
 }

@@ -1,8 +1,6 @@
 namespace BleepStore.Storage;
 
-/// <summary>
-/// A stream that can only be read on, asynchronously: what a reader of bodies and blobs has to provide is the one read; all else is refused here, once.
-/// </summary>
+/// <summary>Base class for read-only, forward-only asynchronous streams. Subclasses implement only ReadAsync.</summary>
 internal abstract class ForwardStream : Stream
 {
     public sealed override bool CanRead => true;

@@ -7,21 +7,19 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Storage.Aws;
 
-/// <summary>A bucket of AWS or of any S3 server, or what lies below a prefix in it.</summary>
-/// <param name="client">Asks once: requests are repeated by <see cref="ProviderCalls"/>. Disposed with this.</param>
-/// <param name="bucket">The bucket.</param>
-/// <param name="prefix">What all names begin with.</param>
+/// <summary>Stores blobs in an Amazon S3 or S3-compatible bucket, optionally under a key prefix.</summary>
+/// <param name="client">A client with retries disabled, because <see cref="ProviderCalls"/> retries. Owned by this instance.</param>
 internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string prefix) : IBlobProvider
 {
-    /// <summary>What <see cref="StoredBlob.Backend"/> says of blobs kept here.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "aws";
 
     private const string OnlyWhereNone = "*";
 
-    // Each is ended by a request of its own.
+    // Pages are small because aborting each upload takes a separate request.
     private const int UploadsPerPage = 50;
 
-    // Each is asked for by a request of its own.
+    // Each listed version may need a separate HEAD request.
     private const int VersionsPerPage = 500;
     private const int QuestionsAtOnce = 32;
 
@@ -42,7 +40,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             Key = prefix + target.Name,
             InputStream = content,
             AutoCloseStream = false,
-            // The digest of the whole body is signed instead, which every server verifies.
+            // Sign the whole payload instead; every S3 server verifies that.
             UseChunkEncoding = false,
             IfNoneMatch = target.MustBeNew ? OnlyWhereNone : null,
         };
@@ -113,7 +111,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         var page = await client.ListVersionsAsync(
             new ListVersionsRequest { BucketName = bucket, Prefix = prefix, KeyMarker = key, VersionIdMarker = version, MaxKeys = VersionsPerPage }, cancellationToken);
         var found = new ConcurrentBag<(ObjectName, ProviderObject)>();
-        // Only the object itself tells which blob it is, unless its name does.
+        // If the name is not a blob id, read the id from the object's metadata.
         await Parallel.ForEachAsync(
             (page.Versions ?? []).Where(item => item.IsDeleteMarker != true),
             new ParallelOptions { MaxDegreeOfParallelism = QuestionsAtOnce, CancellationToken = cancellationToken },
@@ -169,7 +167,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         }
     }
 
-    // A page ends at a key and one of its versions or uploads; keys have no such character.
+    // A continuation token is a key and a version or upload id, separated by NUL, which keys cannot contain.
     private static (string? Key, string? Id) Split(string? next) => next?.Split('\0') is [var key, var id] ? (key, id.Length == 0 ? null : id) : (null, null);
 
     private static FaultKind KindOf(AmazonS3Exception e) => e.ErrorCode switch
@@ -177,7 +175,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         "NoSuchBucket" => FaultKind.Refused,
         "SlowDown" or "Throttling" or "ThrottlingException" or "RequestLimitExceeded" or "TooManyRequests" => FaultKind.Throttled,
         "InsufficientStorage" or "QuotaExceeded" or "XMinioStorageFull" or "EntityTooLarge" => FaultKind.Full,
-        // Bytes that were changed or lost on the way, and a clock that the SDK corrects by the answer.
+        // Retryable: data corrupted or lost in transit, or clock skew, which the SDK corrects from the response.
         "BadDigest" or "XAmzContentSHA256Mismatch" or "IncompleteBody" or "RequestTimeout" or "RequestTimeTooSkewed" or "ConditionalRequestConflict"
             or "OperationAborted" => FaultKind.Transient,
         _ => e.StatusCode switch
@@ -185,11 +183,11 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             HttpStatusCode.NotFound => FaultKind.Absent,
             HttpStatusCode.PreconditionFailed => FaultKind.Exists,
             HttpStatusCode.RequestedRangeNotSatisfiable => FaultKind.OutOfRange,
-            // So is SlowDown to a HEAD, whose answer names no error.
+            // Also covers SlowDown on a HEAD request, whose response has no error code.
             HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable => FaultKind.Throttled,
             HttpStatusCode.InsufficientStorage => FaultKind.Full,
             HttpStatusCode.RequestTimeout or >= HttpStatusCode.InternalServerError and not HttpStatusCode.NotImplemented => FaultKind.Transient,
-            // No answer at all.
+            // No response was received.
             < HttpStatusCode.Continue => FaultKind.Transient,
             _ => FaultKind.Refused,
         },

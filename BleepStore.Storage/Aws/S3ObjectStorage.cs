@@ -3,17 +3,15 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Storage.Aws;
 
-/// <summary>Opens blobs that AWS or another S3 server keeps.</summary>
+/// <summary>Opens a storage backend on Amazon S3 or an S3-compatible server.</summary>
 public static class S3ObjectStorage
 {
-    /// <summary>Reads whose place it is. The client is the storage's from then on; it should repeat nothing by itself.</summary>
-    /// <param name="client">Asks the server.</param>
-    /// <param name="bucket">The bucket, which must be there.</param>
-    /// <param name="prefix">What the names of all objects begin with; may be empty.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <param name="naming">What objects are named by.</param>
-    /// <exception cref="StorageUnavailableException">The server cannot be reached, or refuses.</exception>
+    /// <summary>Opens the backend and reads its store identity.</summary>
+    /// <param name="client">A client with retries disabled. The backend takes ownership of it.</param>
+    /// <param name="bucket">The name of an existing bucket.</param>
+    /// <param name="prefix">The key prefix for all objects. May be empty.</param>
+    /// <param name="naming">The object naming scheme.</param>
+    /// <exception cref="StorageUnavailableException">The server is unreachable or rejected the request.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(
         IAmazonS3 client, string bucket, string prefix, TimeProvider time, CancellationToken cancellationToken, ObjectNaming naming = ObjectNaming.Id)
 #pragma warning disable CA2000 // The storage disposes it.

@@ -9,12 +9,11 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Storage.Azure;
 
-/// <summary>A container of Azure Blob Storage, or what lies below a prefix in it.</summary>
-/// <param name="container">Asks once: requests are repeated by <see cref="ProviderCalls"/>.</param>
-/// <param name="prefix">What all names begin with.</param>
+/// <summary>Stores blobs in an Azure Blob Storage container, optionally under a name prefix.</summary>
+/// <param name="container">A client with retries disabled, because <see cref="ProviderCalls"/> retries.</param>
 internal sealed class AzureBlobProvider(BlobContainerClient container, string prefix) : IBlobProvider
 {
-    /// <summary>What <see cref="StoredBlob.Backend"/> says of blobs kept here.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "azure";
 
     private const string VersionsProbe = "versions.probe";
@@ -28,7 +27,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     public int MaximumParts => 50_000;
 
-    /// <summary>Only an answer to a write tells it.</summary>
+    /// <summary>Writes a probe blob, because only a write response shows whether versioning is enabled.</summary>
     public async Task<bool> KeepsVersionsAsync(CancellationToken cancellationToken)
     {
         var probe = new NewObject(VersionsProbe, MustBeNew: false);
@@ -45,7 +44,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             {
                 Conditions = target.MustBeNew ? OnlyWhereNone : null,
                 Metadata = TagsOf(target),
-                // One request, whatever its length.
+                // Upload in a single request regardless of size.
                 TransferOptions = new StorageTransferOptions { InitialTransferSize = content.Length + 1, MaximumConcurrency = 1 },
             },
             cancellationToken)).Value.VersionId ?? "";
@@ -77,8 +76,8 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     }
 
     /// <summary>
-    /// Without a version, all that there is of a name; a version alone has no snapshots. Azure refuses to delete the current version by its id: the blob has to be deleted first, which
-    /// makes it an earlier one, unless another has taken its place.
+    /// Deletes one version, or the blob and its snapshots if no version is given. Azure cannot delete the current version by id, so the base blob is
+    /// deleted first (unless it has been overwritten), which makes that version noncurrent.
     /// </summary>
     public async Task DeleteAsync(ObjectName name, CancellationToken cancellationToken)
     {
@@ -102,7 +101,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             }
             catch (RequestFailedException gone) when (gone.Status is 404 or 412)
             {
-                // Somebody was faster.
+                // The blob was deleted or overwritten concurrently.
             }
 
             await version.DeleteAsync(cancellationToken: cancellationToken);
@@ -128,7 +127,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken)
     {
-        // With those that only have blocks yet come those that are whole; the length tells them apart.
+        // The listing also includes committed blobs. Uncommitted blobs have length 0.
         var page = await ListAsync(BlobStates.Uncommitted, next, cancellationToken);
         foreach (var (name, _) in page.Objects.Where(item => item.Length == 0 && isDead(item.Name, arg2: null)))
         {
@@ -141,7 +140,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     public ProviderFault Explain(Exception exception) => exception switch
     {
         RequestFailedException { Status: > 0 } e => new ProviderFault(KindOf(e), $"{e.ErrorCode ?? e.Status.ToString(CultureInfo.InvariantCulture)}: {FirstLine(e.Message)}"),
-        // An answer without the error's document, as something between here and Azure gives it, is an XmlException.
+        // The SDK throws XmlException for an error response without an XML body, such as one from a proxy.
         System.Xml.XmlException or RequestFailedException or AggregateException or HttpRequestException or IOException or OperationCanceledException or TimeoutException
             => new ProviderFault(FaultKind.Transient, FirstLine((exception.InnerException ?? exception).Message)),
         _ => new ProviderFault(FaultKind.Refused, FirstLine(exception.Message)),
@@ -162,7 +161,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         _ => FaultKind.Refused,
     };
 
-    // The SDK's messages go on with all headers.
+    // SDK messages list all response headers after the first line.
     private static string FirstLine(string message) => message.Split('\n')[0].TrimEnd();
 
     private static BlobId? TagOf(IDictionary<string, string>? metadata)
@@ -196,7 +195,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
         public async Task AddAsync(int number, Part part, bool isLast, CancellationToken cancellationToken)
         {
-            // All ids of a blob must have the same length.
+            // All block ids in a blob must have the same length.
             var id = Convert.ToBase64String(Encoding.ASCII.GetBytes(number.ToString("D6", CultureInfo.InvariantCulture)));
             await blob.StageBlockAsync(id, part, cancellationToken: cancellationToken);
             _blocks[number] = id;
@@ -208,7 +207,10 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
                 new CommitBlockListOptions { Conditions = target.MustBeNew ? OnlyWhereNone : null, Metadata = TagsOf(target) },
                 cancellationToken)).Value.VersionId ?? "";
 
-        /// <summary>Azure keeps blocks for a week, unless an empty blob takes their place; where a key names it, readers would see that.</summary>
+        /// <summary>
+        /// Discards uncommitted blocks, which Azure otherwise keeps for a week, by committing and deleting an empty blob. Skipped for key-named blobs
+        /// because readers would see the empty blob.
+        /// </summary>
         public async Task AbortAsync(CancellationToken cancellationToken)
         {
             if (!target.MustBeNew)
@@ -223,7 +225,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             }
             catch (RequestFailedException e) when (e.Status is 404 or 409 or 412)
             {
-                // There is a whole one.
+                // A committed blob already exists.
             }
         }
     }

@@ -3,18 +3,16 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Storage.Azure;
 
-/// <summary>Opens blobs that Azure Blob Storage keeps.</summary>
+/// <summary>Opens a storage backend on Azure Blob Storage.</summary>
 public static class AzureObjectStorage
 {
-    /// <summary>Reads whose place it is.</summary>
-    /// <param name="connectionString">Names the account and its key.</param>
-    /// <param name="container">The container, which must be there.</param>
-    /// <param name="prefix">What the names of all blobs begin with; may be empty.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <param name="naming">What blobs are named by.</param>
-    /// <exception cref="StorageUnavailableException">The account cannot be reached, or refuses.</exception>
-    /// <exception cref="FormatException">The connection string is none.</exception>
+    /// <summary>Opens the backend and reads its store identity.</summary>
+    /// <param name="connectionString">The storage account connection string, including the account key.</param>
+    /// <param name="container">The name of an existing container.</param>
+    /// <param name="prefix">The name prefix for all blobs. May be empty.</param>
+    /// <param name="naming">The blob naming scheme.</param>
+    /// <exception cref="StorageUnavailableException">The account is unreachable or rejected the request.</exception>
+    /// <exception cref="FormatException">The connection string is invalid.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(
         string connectionString, string container, string prefix, TimeProvider time, CancellationToken cancellationToken, ObjectNaming naming = ObjectNaming.Id)
         => GatewayObjectStorage.OpenAsync(Connect(connectionString, container, prefix), cancellationToken, time: time, naming: naming);
@@ -22,7 +20,7 @@ public static class AzureObjectStorage
     internal static AzureBlobProvider Connect(string connectionString, string container, string prefix)
     {
         var options = new BlobClientOptions();
-        // The storage bounds and repeats its requests by itself.
+        // ProviderCalls handles timeouts and retries.
         options.Retry.MaxRetries = 0;
         options.Retry.NetworkTimeout = Timeout.InfiniteTimeSpan;
         return new AzureBlobProvider(new BlobContainerClient(connectionString, container, options), prefix);

@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace BleepStore.Storage.Checksums;
 
 /// <summary>
-/// CRC-32C (Castagnoli) at the speed of the machine: the processor's instruction takes three cycles but a new one can start every cycle,
-/// so three neighbouring blocks are digested at once and their registers joined: 28 GB/s where System.IO.Hashing 11 does 15.
+/// Hardware-accelerated CRC-32C (Castagnoli). The CPU instruction has a three-cycle latency but can issue every cycle, so three adjacent blocks are
+/// processed in parallel and combined. This reaches 28 GB/s, compared with 15 GB/s for System.IO.Hashing 11.
 /// </summary>
 public static class Crc32C
 {
@@ -17,15 +17,15 @@ public static class Crc32C
     private const uint One = 1u << 31;
     private const uint XToTheEighth = 1u << 23;
 
-    // Long enough that joining (8 look-ups) is noise, short enough that the odd end of a 64 KiB frame is small.
+    // Large enough to amortize the combine step (8 lookups), small enough to leave a short tail in a 64 KiB frame.
     private const int LongBlock = 4096;
     private const int ShortBlock = 256;
 
     private static readonly uint[] LongShift = ShiftTable(LongBlock);
     private static readonly uint[] ShortShift = ShiftTable(ShortBlock);
 
-    /// <summary>The CRC of some bytes, or of more bytes behind those whose CRC is given.</summary>
-    /// <param name="crc">CRC of what came before; 0 for nothing.</param>
+    /// <summary>Updates a CRC with more data.</summary>
+    /// <param name="crc">The CRC of the preceding data, or 0 to start.</param>
     public static uint Append(uint crc, ReadOnlySpan<byte> data)
     {
         uint register = ~crc;
@@ -58,8 +58,8 @@ public static class Crc32C
         return ~register;
     }
 
-    /// <summary>The CRC of two runs of bytes joined, from the CRC of each and the length of the second.</summary>
-    /// <param name="secondLength">Length of the second run in bytes, not negative.</param>
+    /// <summary>Computes the CRC of two concatenated byte sequences from their individual CRCs.</summary>
+    /// <param name="secondLength">The length of the second sequence in bytes. Must not be negative.</param>
     public static uint Combine(uint first, uint second, long secondLength)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(secondLength);
@@ -96,7 +96,7 @@ public static class Crc32C
         ^ table[512 + (byte)(register >> 16)]
         ^ table[768 + (register >> 24)];
 
-    /// <summary>What each byte of a register becomes when <paramref name="zeroBytes"/> zero bytes follow it.</summary>
+    /// <summary>Builds the lookup table that advances a register over <paramref name="zeroBytes"/> zero bytes.</summary>
     private static uint[] ShiftTable(int zeroBytes)
     {
         uint power = PowerOfX(zeroBytes);

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.Storage.FileSystem;
 
-/// <summary>Turns error numbers and .NET's exceptions into the few kinds that <see cref="IFileSystem"/> promises.</summary>
+/// <summary>Maps errno values and .NET exceptions to the exception types documented on <see cref="IFileSystem"/>.</summary>
 internal static class FileErrors
 {
     private const int MacQuotaExceeded = 69;
@@ -20,7 +20,7 @@ internal static class FileErrors
         };
     }
 
-    /// <summary>True for .NET's exception when there is no room: it carries the system's error number as its HResult.</summary>
+    /// <summary>Checks for a disk-full or quota error. .NET stores the system error number in HResult.</summary>
     public static bool IsFull(IOException exception) =>
         exception.HResult is LinuxCalls.NoSpace or WindowsDiskFull or WindowsHandleDiskFull
         || (exception.HResult == LinuxCalls.QuotaExceeded && OperatingSystem.IsLinux())

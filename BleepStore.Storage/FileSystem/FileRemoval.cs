@@ -1,9 +1,9 @@
 namespace BleepStore.Storage.FileSystem;
 
-/// <summary>Removes files that do no harm where they stay.</summary>
+/// <summary>Best-effort deletion of files that are safe to leave behind.</summary>
 internal static class FileRemoval
 {
-    /// <summary>Removes a file's name if there is one; false when the disk refuses.</summary>
+    /// <summary>Deletes a file if it exists. Returns false on an I/O or permission error.</summary>
     public static bool TryDelete(this IFileSystem fileSystem, string path)
     {
         try

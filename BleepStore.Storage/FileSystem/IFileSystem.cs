@@ -1,31 +1,28 @@
 namespace BleepStore.Storage.FileSystem;
 
 /// <summary>
-/// The few file operations that durable code is built on, so that tests can make each of them fail and a simulator can lose power between
-/// any two. All calls block and are thread safe. Paths are absolute.
+/// Abstracts the file operations that durable storage needs, so that tests can inject faults and simulate power loss. All calls are blocking and
+/// thread-safe. Paths are absolute.
 /// </summary>
 /// <remarks>
-/// Errors, alike for every implementation: no room is <see cref="StorageFullException"/>, any other failure of a read or write an
-/// <see cref="IOException"/> (or <see cref="UnauthorizedAccessException"/>); the caller fails its request and the process lives. A failed
-/// sync is handed to <see cref="IFatalErrors"/>, which ends the process; where it returns (in tests), <see
-/// cref="DurabilityLostException"/> is thrown.
+/// Implementations throw <see cref="StorageFullException"/> when the disk is full, and <see cref="IOException"/> or
+/// <see cref="UnauthorizedAccessException"/> for other read and write failures. These fail only the current request. A failed sync is reported to
+/// <see cref="IFatalErrors"/>, which terminates the process; in tests, <see cref="DurabilityLostException"/> is thrown instead.
 /// </remarks>
 public interface IFileSystem
 {
-    /// <summary>
-    /// Makes a file for reading and writing, readable by its owner only. Throws <see cref="IOException"/> when the name exists.
-    /// </summary>
-    /// <param name="preallocateBytes">Room to reserve at once, 0 for none; nothing is left behind when there is not enough.</param>
+    /// <summary>Creates a read-write file with owner-only permissions. Throws <see cref="IOException"/> if it already exists.</summary>
+    /// <param name="preallocateBytes">The space to preallocate, or 0 for none. If preallocation fails, no file is left behind.</param>
     IStorageFile CreateFile(string path, long preallocateBytes);
 
-    /// <summary>Opens an existing file; null when it is absent. A symbolic link is refused.</summary>
-    /// <param name="writable">False to open for reading alone.</param>
+    /// <summary>Opens a file, or returns null if it does not exist. Symbolic links are rejected.</summary>
+    /// <param name="writable">False to open the file read-only.</param>
     IStorageFile? OpenFile(string path, bool writable);
 
-    /// <summary>Opens an existing directory so that changes to its names can be made durable.</summary>
+    /// <summary>Opens an existing directory so that it can be synced.</summary>
     IStorageDirectory OpenDirectory(string path);
 
-    /// <summary>Makes a directory (owner only) and those above it, durable on return; true when it did not exist before.</summary>
+    /// <summary>Durably creates a directory and its parents with owner-only permissions. Returns false if it already existed.</summary>
     bool CreateDirectory(string path);
 
     /// <summary>
@@ -34,24 +31,24 @@ public interface IFileSystem
     /// </summary>
     void Rename(string from, string to);
 
-    /// <summary>Renames over an existing file or none, atomically; durable after a directory sync.</summary>
+    /// <summary>Atomically renames a file, overwriting any existing destination. Durable after a directory sync.</summary>
     void Replace(string from, string to);
 
-    /// <summary>Removes a file's name; false when there was none. Durable after a directory sync.</summary>
+    /// <summary>Unlinks a file. Returns false if it did not exist. Durable after a directory sync.</summary>
     bool Delete(string path);
 
-    /// <summary>The entries of an existing directory, lazily, in any order; entries may be deleted while they are listed.</summary>
+    /// <summary>Lazily enumerates an existing directory in no particular order. Entries may be deleted during enumeration.</summary>
     IEnumerable<FileEntry> List(string directory);
 
-    /// <summary>Bytes that this process could still write to the file system of <paramref name="path"/>.</summary>
+    /// <summary>Returns the space available to this process on the file system that contains <paramref name="path"/>.</summary>
     long FreeBytes(string path);
 
-    /// <summary>Holds <paramref name="path"/> (made when absent) for this process until disposed or dead.</summary>
-    /// <exception cref="StoreLockedException">Another holds it.</exception>
+    /// <summary>Exclusively locks a file, creating it if needed. The lock is released on disposal or process exit.</summary>
+    /// <exception cref="StoreLockedException">The file is already locked.</exception>
     IDisposable Lock(string path);
 }
 
-/// <summary>An open file, read and written at positions. Reads are thread safe; writes of different ranges too.</summary>
+/// <summary>An open file with positional I/O. Concurrent reads, and concurrent writes to different ranges, are safe.</summary>
 public interface IStorageFile : IDisposable
 {
     /// <summary>Current length in bytes.</summary>
@@ -60,18 +57,18 @@ public interface IStorageFile : IDisposable
     /// <summary>Fills <paramref name="buffer"/> from <paramref name="offset"/>; returns fewer bytes only at the end of the file.</summary>
     int Read(Span<byte> buffer, long offset);
 
-    /// <summary>Writes all bytes at <paramref name="offset"/>, or throws; then any part of them may have been written.</summary>
+    /// <summary>Writes all bytes at <paramref name="offset"/>. If the call throws, the data may be partially written.</summary>
     void Write(ReadOnlySpan<byte> bytes, long offset);
 
-    /// <summary>Cuts or extends the file.</summary>
+    /// <summary>Truncates or extends the file.</summary>
     void SetLength(long length);
 
-    /// <summary>Asks the kernel to begin writing a range to the device; only a hint, so that a later sync has less to wait for.</summary>
+    /// <summary>Hints that the kernel should start writing a range to disk, which shortens a later sync.</summary>
     void StartWriteback(long offset, long length);
 
     /// <summary>
-    /// Gives the room of a range back; it reads as zeros then and the length stays. False where the file system cannot, and nothing
-    /// changed. Durable after a sync.
+    /// Deallocates a range so that it reads as zeros, keeping the file length. Returns false without changing anything if the file system does not
+    /// support this. Durable after a sync.
     /// </summary>
     bool PunchHole(long offset, long length);
 
@@ -79,8 +76,8 @@ public interface IStorageFile : IDisposable
     void Sync();
 
     /// <summary>
-    /// Lets the page cache forget what it holds of the file and was not changed since the last sync. After a failed sync it may show bytes that the
-    /// disk never got, and what is written over them in place may not arrive either: whoever writes over a file of an earlier process calls this first.
+    /// Drops the file's clean pages from the page cache. Call this before overwriting a file left by an earlier process: after a failed sync, the
+    /// cache may hold data that never reached the disk, and in-place overwrites of that data may also be lost.
     /// </summary>
     void Forget()
     {
@@ -90,11 +87,11 @@ public interface IStorageFile : IDisposable
 /// <summary>An open directory.</summary>
 public interface IStorageDirectory : IDisposable
 {
-    /// <summary>Makes all names created, renamed and removed in it so far durable.</summary>
+    /// <summary>Makes all preceding creates, renames and deletes in the directory durable.</summary>
     void Sync();
 }
 
-/// <summary>What a directory entry is.</summary>
+/// <summary>The type of a directory entry.</summary>
 public enum FileKind
 {
     /// <summary>A regular file.</summary>
@@ -103,17 +100,17 @@ public enum FileKind
     /// <summary>A directory.</summary>
     Directory,
 
-    /// <summary>A symbolic link, device or other thing that BleepStore never makes.</summary>
+    /// <summary>A symbolic link, device or other special file. BleepStore never creates these.</summary>
     Other,
 }
 
-/// <summary>One entry of a directory.</summary>
+/// <summary>A directory entry.</summary>
 /// <param name="Name">Name without the directory.</param>
-/// <param name="Kind">What it is; a link is never followed.</param>
-/// <param name="Length">Bytes of a regular file, else 0.</param>
+/// <param name="Kind">The entry type. Symbolic links are not followed.</param>
+/// <param name="Length">The size of a regular file in bytes; otherwise 0.</param>
 public readonly record struct FileEntry(string Name, FileKind Kind, long Length);
 
-/// <summary>Another process, or another part of this one, holds a directory that only one may use.</summary>
+/// <summary>Thrown when a directory is already locked by this or another process.</summary>
 /// <param name="path">The lock file.</param>
 /// <param name="holder">Process id of the holder; null when it could not be read.</param>
 public sealed class StoreLockedException(string path, int? holder)

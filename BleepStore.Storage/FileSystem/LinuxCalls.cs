@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace BleepStore.Storage.FileSystem;
 
-/// <summary>The system calls that .NET has no name for. Linux on 64-bit processors, glibc or musl.</summary>
+/// <summary>System calls that .NET does not expose, for 64-bit Linux with glibc or musl. Methods that return an int return 0 or errno.</summary>
 internal static partial class LinuxCalls
 {
     public const int NotPermitted = 1;
@@ -36,18 +36,18 @@ internal static partial class LinuxCalls
 
     private static readonly bool IsArm = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm;
 
-    // The runtime would take these calls from the C library itself; found through the program, they can be interposed (LD_PRELOAD), as
-    // SQLite's and .NET's own already can, so that one library fails or records every call of the process.
+    // Resolve symbols through the main program instead of libc so that LD_PRELOAD can intercept them, as it does for SQLite and the runtime. A single
+    // preloaded library can then fail or record every call in the process.
     static LinuxCalls() => NativeLibrary.SetDllImportResolver(
         typeof(LinuxCalls).Assembly, static (name, _, _) => name == "libc" ? NativeLibrary.GetMainProgramHandle() : 0);
 
-    /// <summary>O_DIRECTORY, whose number depends on the processor.</summary>
+    /// <summary>O_DIRECTORY, whose value depends on the architecture.</summary>
     public static int MustBeDirectory => IsArm ? 0x4000 : 0x10000;
 
-    /// <summary>O_NOFOLLOW, whose number depends on the processor.</summary>
+    /// <summary>O_NOFOLLOW, whose value depends on the architecture.</summary>
     public static int NoFollow => IsArm ? 0x8000 : 0x20000;
 
-    /// <summary>Opens or creates (owner only); an invalid handle with the error in <paramref name="error"/> on failure.</summary>
+    /// <summary>Opens a file, or creates it with mode 0600. On failure, returns an invalid handle and sets <paramref name="error"/>.</summary>
     public static SafeFileHandle Open(string path, int flags, out int error)
     {
         const uint OwnerOnly = 0x180;
@@ -62,45 +62,36 @@ internal static partial class LinuxCalls
         }
     }
 
-    /// <summary>0, or the error number.</summary>
     public static int SyncData(SafeFileHandle file) => Retry(file, static handle => SyncDataCore(handle));
 
-    /// <summary>0, or the error number.</summary>
     public static int Sync(SafeFileHandle file) => Retry(file, static handle => SyncCore(handle));
 
-    /// <summary>0, or the error number.</summary>
     public static int Lock(SafeFileHandle file) => Retry(file, static handle => LockCore(handle, ExclusiveNonBlockingLock));
 
-    /// <summary>0, or the error number.</summary>
     public static int Unlock(SafeFileHandle file) => Retry(file, static handle => LockCore(handle, NoLock));
 
-    /// <summary>0, or the error number.</summary>
     public static int Preallocate(SafeFileHandle file, long length) => Allocate(file, mode: 0, 0, length);
 
-    /// <summary>Frees the blocks of a range; 0, or the error number.</summary>
     public static int PunchHole(SafeFileHandle file, long offset, long length) => Allocate(file, PunchHoleMode | KeepSize, offset, length);
 
-    /// <summary>Renames unless the new name exists; 0, or the error number.</summary>
     public static int RenameNoReplace(string from, string to) =>
         RenameCore(CurrentDirectory, from, CurrentDirectory, to, NoReplace) == 0 ? 0 : Marshal.GetLastPInvokeError();
 
-    /// <summary>0, or the error number.</summary>
     public static int Link(string from, string to) => LinkCore(from, to) == 0 ? 0 : Marshal.GetLastPInvokeError();
 
-    /// <summary>Removes a name; 0, or the error number.</summary>
     public static int Unlink(string path) => UnlinkCore(path) == 0 ? 0 : Marshal.GetLastPInvokeError();
 
-    /// <summary>A hint: its result says nothing that the sync that follows does not say.</summary>
+    /// <summary>Starts writeback. The result is ignored because the subsequent sync reports any error.</summary>
     public static void StartWriteback(SafeFileHandle file, long offset, long length) =>
         _ = SyncRangeCore(file, offset, length, StartWritebackOnly);
 
-    /// <summary>Drops the pages of a file that need no writing from the page cache.</summary>
+    /// <summary>Drops the file's clean pages from the page cache.</summary>
     public static void DropCached(SafeFileHandle file) => _ = AdviseCore(file, 0, 0, DontNeed);
 
     /// <summary>Bytes an unprivileged process can still write; null on error.</summary>
     public static unsafe long? FreeBytes(string path)
     {
-        // struct statvfs begins alike in glibc and musl: f_bsize, f_frsize, f_blocks, f_bfree, f_bavail; it is 112 bytes long.
+        // struct statvfs is 112 bytes and starts with the same fields in glibc and musl: f_bsize, f_frsize, f_blocks, f_bfree, f_bavail.
         ulong* fields = stackalloc ulong[32];
         return StatFileSystemCore(path, fields) == 0 ? checked((long)(fields[4] * fields[1])) : null;
     }

@@ -3,8 +3,8 @@ using Microsoft.Win32.SafeHandles;
 
 namespace BleepStore.Storage.FileSystem;
 
-/// <summary>A file that one process holds for its life and that names the holder to whoever is refused.</summary>
-/// <remarks>The kernel drops the lock with the process, so a crash leaves nothing to clean; the file itself stays.</remarks>
+/// <summary>An exclusive lock on a file that records the holder's process id for error messages.</summary>
+/// <remarks>The kernel releases the lock when the process exits, so a crash needs no cleanup. The file is never deleted.</remarks>
 internal static class LockFile
 {
     public static IDisposable Take(string path)
@@ -61,11 +61,8 @@ internal static class LockFile
         return Utf8Parser.TryParse(text[..read], out int holder, out _) ? holder : null;
     }
 
-    /// <summary>The lock while it is held.</summary>
-    /// <remarks>
-    /// To close the file is not enough: a child that this process starts at that moment has its descriptors until it is a program of its own, and
-    /// the lock would last as long.
-    /// </remarks>
+    /// <summary>Releases the lock on disposal.</summary>
+    /// <remarks>An explicit unlock is needed: a forked child shares the descriptor until it calls exec, and would hold the lock until then.</remarks>
     private sealed class HeldOnLinux(SafeFileHandle handle) : IDisposable
     {
         public void Dispose()

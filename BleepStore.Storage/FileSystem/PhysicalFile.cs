@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace BleepStore.Storage.FileSystem;
 
-/// <summary>An open file of the operating system.</summary>
+/// <summary>An open file on the physical file system.</summary>
 internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErrors fatalErrors) : IStorageFile
 {
     public long Length => RandomAccess.GetLength(handle);
@@ -33,7 +33,7 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
         }
         catch (IOException exception) when (FileErrors.IsFull(exception))
         {
-            throw new StorageFullException($"No room to write {path}", exception);
+            throw new StorageFullException($"Not enough free space to write {path}", exception);
         }
     }
 
@@ -45,7 +45,7 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
         }
         catch (IOException exception) when (FileErrors.IsFull(exception))
         {
-            throw new StorageFullException($"No room to extend {path}", exception);
+            throw new StorageFullException($"Not enough free space to extend {path}", exception);
         }
     }
 
@@ -69,7 +69,7 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
         {
             0 => true,
             LinuxCalls.NotSupported or LinuxCalls.NotImplemented or LinuxCalls.InvalidArgument => false,
-            _ => throw FileErrors.FromError(error, "free a part of", path),
+            _ => throw FileErrors.FromError(error, "punch a hole in", path),
         };
     }
 
@@ -114,7 +114,7 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
     }
 }
 
-/// <summary>An open directory of the operating system; without a handle on Windows, where NTFS journals names by itself.</summary>
+/// <summary>An open directory on the physical file system. Windows needs no handle because NTFS journals directory changes.</summary>
 internal sealed class PhysicalDirectory(SafeFileHandle? handle, string path, IFatalErrors fatalErrors) : IStorageDirectory
 {
     public void Sync()
@@ -125,7 +125,7 @@ internal sealed class PhysicalDirectory(SafeFileHandle? handle, string path, IFa
         }
 
         int error = LinuxCalls.Sync(handle);
-        // Some network and FUSE file systems cannot sync a directory and say so; they have nothing that a restart would tell better.
+        // Some network and FUSE file systems do not support directory fsync. That is not fatal, since a restart would not help.
         if (error is not (0 or LinuxCalls.InvalidArgument or LinuxCalls.NotSupported or LinuxCalls.NotImplemented))
         {
             throw PhysicalFile.DurabilityLost(path, new IOException(Marshal.GetPInvokeErrorMessage(error), error), fatalErrors);

@@ -5,10 +5,10 @@ using Microsoft.Win32.SafeHandles;
 namespace BleepStore.Storage.FileSystem;
 
 /// <summary>
-/// The operating system's files. On Linux by system calls, for what .NET does not offer (directory syncs, renames that never replace,
-/// fdatasync, opens without advisory locks); elsewhere by .NET, for development.
+/// The operating system's file system. On Linux it uses system calls for features that .NET lacks: directory fsync, non-overwriting rename,
+/// fdatasync, and opening without advisory locks. Other platforms use .NET APIs and are intended for development.
 /// </summary>
-/// <param name="fatalErrors">Told of a failed sync; null for <see cref="ProcessFatalErrors"/>.</param>
+/// <param name="fatalErrors">Handles failed syncs. Defaults to <see cref="ProcessFatalErrors"/>.</param>
 [SuppressMessage("Reliability", "CA2000", Justification = "Handles belong to the files and directories returned.")]
 public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFileSystem
 {
@@ -24,7 +24,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
             return Wrap(File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete), path);
         }
 
-        // The kernel would take all there is before it finds that it is not enough, and starve everybody else meanwhile.
+        // Check first: an oversized fallocate consumes all free space before it fails, starving other writers.
         if (preallocateBytes > 0 && preallocateBytes > FreeBytes(Path.GetDirectoryName(path)!))
         {
             throw FileErrors.FromError(LinuxCalls.NoSpace, "preallocate", path);
@@ -32,7 +32,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
 
         var handle = OpenOrThrow(path, LinuxCalls.ReadWrite | LinuxCalls.Create | LinuxCalls.Exclusive | LinuxCalls.NoFollow, "create");
         int error = preallocateBytes > 0 ? LinuxCalls.Preallocate(handle, preallocateBytes) : 0;
-        // A file system that cannot preallocate finds room as the bytes come.
+        // If preallocation is unsupported, space is allocated as data is written.
         if (error is not (0 or LinuxCalls.NotSupported or LinuxCalls.NotImplemented or LinuxCalls.InvalidArgument))
         {
             handle.Dispose();
@@ -121,7 +121,8 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         int error = LinuxCalls.RenameNoReplace(from, to);
         if (error is LinuxCalls.InvalidArgument or LinuxCalls.NotImplemented)
         {
-            // NFS, older FUSE and old kernels: a link never replaces either; a crash between the two leaves a second, temporary name.
+            // Fallback for NFS, older FUSE and old kernels: link() does not overwrite either. A crash before the unlink leaves only an extra
+            // temporary name.
             error = LinuxCalls.Link(from, to);
             error = error == 0 ? LinuxCalls.Unlink(from) : error;
         }

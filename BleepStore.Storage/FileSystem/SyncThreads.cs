@@ -1,32 +1,31 @@
 namespace BleepStore.Storage.FileSystem;
 
 /// <summary>
-/// Threads of their own for calls that wait for the disk. A sync blocks for as long as the device likes; on the thread pool, which adds
-/// a thread or two a second, a burst of writers would stall every request of the process, reads from memory included.
+/// Dedicated threads for blocking disk calls. A sync can block indefinitely and the thread pool adds only one or two threads per second, so running a
+/// burst of syncs there would stall all requests, including cached reads.
 /// </summary>
-/// <remarks>Threads start on demand, up to a bound: beyond it more parallel syncs gain nothing, the jobs queue in order.</remarks>
+/// <remarks>Threads start on demand up to a limit. Additional jobs wait in FIFO order.</remarks>
 public sealed class SyncThreads : IDisposable
 {
-    /// <summary>Enough parallel syncs for the journal to commit them together; a waiting thread costs little.</summary>
+    /// <summary>Allows enough concurrent syncs for the file system journal to group them into one commit.</summary>
     public const int DefaultMaximum = 32;
 
     private readonly int _maximum;
 
-    // A monitor, because waiting for it does not spin; between two writes these threads must cost nothing.
+    // Monitor.Wait does not spin, so idle threads use no CPU.
     private readonly object _lock = new();
     private readonly Queue<Job> _jobs = new();
     private int _threads;
     private int _idle;
     private bool _disposed;
 
-    /// <summary>No thread is started before the first job.</summary>
     public SyncThreads(int maximum = DefaultMaximum)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maximum, 1);
         _maximum = maximum;
     }
 
-    /// <summary>Runs a blocking action; the returned task ends as it does, its continuations run on the thread pool.</summary>
+    /// <summary>Runs a blocking action on a dedicated thread. Continuations run on the thread pool.</summary>
     public Task RunAsync<TState>(Action<TState> action, TState state)
     {
         var job = new Job<TState>(action, state);
@@ -34,7 +33,7 @@ public sealed class SyncThreads : IDisposable
         return job.Task;
     }
 
-    /// <summary>Ends the threads once all queued jobs are done.</summary>
+    /// <summary>Stops the threads after all queued jobs complete.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -70,7 +69,7 @@ public sealed class SyncThreads : IDisposable
         }
     }
 
-    /// <summary>Waits for a job; null when there will be no more.</summary>
+    /// <summary>Waits for a job. Returns null once the pool is disposed and the queue is empty.</summary>
     private Job? Take()
     {
         lock (_lock)
@@ -104,7 +103,7 @@ public sealed class SyncThreads : IDisposable
             {
                 SetCanceled(exception.CancellationToken);
             }
-#pragma warning disable CA1031 // Whatever the action threw belongs to whoever awaits it, not to this thread.
+#pragma warning disable CA1031 // The exception is propagated through the task.
             catch (Exception exception)
 #pragma warning restore CA1031
             {

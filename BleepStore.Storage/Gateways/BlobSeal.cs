@@ -3,20 +3,20 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>Makes the stored frames of a new blob of its bytes, one after the other.</summary>
+/// <summary>Encodes a new blob's data as a sequence of stored frames.</summary>
 internal abstract class BlobSeal
 {
-    /// <summary>Plain bytes that fill a stored frame.</summary>
+    /// <summary>The number of data bytes in a full frame.</summary>
     public abstract int DataSize { get; }
 
-    /// <summary>Finishes the next frame, whose buffer begins with this many bytes; the answer is how many are stored.</summary>
+    /// <summary>Encodes the first <paramref name="length"/> bytes of the buffer in place and returns the encoded length.</summary>
     public abstract int Seal(byte[] frame, int length);
 
-    /// <summary>What to read the blob by, once all frames are made.</summary>
+    /// <summary>The format needed to read the blob back. Valid after the last frame is encoded.</summary>
     public abstract StoredForm Form { get; }
 }
 
-/// <summary>Puts a checksum behind each frame.</summary>
+/// <summary>Appends a checksum to each frame.</summary>
 internal sealed class FramedSeal(BlobId id) : BlobSeal
 {
     private long _frames;
@@ -32,7 +32,7 @@ internal sealed class FramedSeal(BlobId id) : BlobSeal
     }
 }
 
-/// <summary>Leaves the bytes as they are, and remembers their checksums.</summary>
+/// <summary>Leaves the data unchanged and records its checksums separately.</summary>
 internal sealed class PlainSeal : BlobSeal
 {
     private readonly List<uint> _pieces = [];
@@ -54,7 +54,7 @@ internal sealed class PlainSeal : BlobSeal
         }
     }
 
-    // A piece is a whole number of frames.
+    // The chunk size is a multiple of the frame size, so a frame never spans two chunks.
     public override int Seal(byte[] frame, int length)
     {
         if (_length % PlainForm.Piece == 0)

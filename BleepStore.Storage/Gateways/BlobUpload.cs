@@ -1,17 +1,17 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Brings one blob to a provider. What fits a part is one request, made when the source has ended; of a larger one the last part is held back until then,
-/// and one part travels while the next is filled.
+/// Uploads one blob to a provider, sending each part while the next is buffered. The last part is held back until the source ends successfully. A
+/// blob that fits in one part is sent in a single request.
 /// </summary>
-/// <param name="target">The object that it becomes.</param>
-/// <param name="seal">Makes its stored bytes.</param>
-/// <param name="announced">Its length; null when unknown.</param>
-#pragma warning disable CA1001 // A part holds memory alone, which must not be given back while an SDK may read it.
+/// <param name="target">The object to create.</param>
+/// <param name="seal">Encodes the data for storage.</param>
+/// <param name="announced">The declared length, or null if unknown.</param>
+#pragma warning disable CA1001 // A part owns only pooled memory, which must not be returned while an SDK may still read it.
 internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, NewObject target, BlobSeal seal, long? announced)
 #pragma warning restore CA1001
 {
-    /// <summary>Bytes of a part, unless the provider takes too few of them for a blob of the announced length.</summary>
+    /// <summary>The default part size in bytes. Larger parts are used if the blob would exceed the provider's part limit.</summary>
     public const int UsualPart = 8 << 20;
 
     private readonly long _partSize = PartSizeOf(provider.MaximumParts, announced);
@@ -22,7 +22,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
     private long _length;
     private long _stored;
 
-    /// <summary>Reads the source to its end and publishes the blob; the answer is its length and version. Nothing is left at the provider of one that fails.</summary>
+    /// <summary>Uploads the source and returns the blob's length and version. A failed upload is cleaned up.</summary>
     public async Task<(long Length, string Version)> RunAsync(Stream content, CancellationToken cancellationToken)
     {
         using var failure = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -48,7 +48,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
             await failure.CancelAsync();
             await _travelling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await RemoveAsync(mayBeThere && e is not ProviderFaultException);
-            throw e is ProviderFaultException ? new IOException($"{target.Name} cannot be written to {provider.Place}: {e.Message}", e) : e;
+            throw e is ProviderFaultException ? new IOException($"Failed to write {target.Name} to {provider.Place}: {e.Message}", e) : e;
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
         return Math.Max(UsualPart, (least / FrameLayout.FrameSize + 1) * FrameLayout.FrameSize);
     }
 
-    /// <summary>The next stored frame; null when the source has ended well.</summary>
+    /// <summary>Reads and encodes the next frame. Returns null at the end of the source.</summary>
     private async ValueTask<(byte[] Bytes, int Length)?> ReadFrameAsync(Stream content, CancellationToken cancellationToken)
     {
         var frame = Part.Rent();
@@ -69,14 +69,14 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
             filled += read;
             if (_length + filled > announced)
             {
-                throw new EndOfStreamException($"The source of {target.Name} has more than the {announced} bytes announced.");
+                throw new EndOfStreamException($"The source of {target.Name} exceeds its declared length of {announced} bytes.");
             }
         }
 
         _length += filled;
         if (filled < seal.DataSize && _length != (announced ?? _length))
         {
-            throw new EndOfStreamException($"The source of {target.Name} has {_length} bytes; {announced} were announced.");
+            throw new EndOfStreamException($"The source of {target.Name} has {_length} bytes; expected {announced}.");
         }
 
         if (filled == 0)
@@ -89,7 +89,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
         return (frame, stored);
     }
 
-    /// <summary>Sends a part, once the one before it has arrived.</summary>
+    /// <summary>Waits for the previous part to finish uploading, then starts the next.</summary>
     private async Task SendAsync(bool isLast, CancellationToken cancellationToken)
     {
         _upload ??= await calls.RunAsync(token => provider.BeginUploadAsync(target, token), cancellationToken);
@@ -131,7 +131,9 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
         }
     }
 
-    /// <summary>Stores the only part. Where an object may have other versions, an attempt whose answer was lost must not leave one.</summary>
+    /// <summary>
+    /// Uploads a single-part blob. For a key-named object, a retry first checks whether the previous attempt succeeded, to avoid a duplicate version.
+    /// </summary>
     private async Task<string> PutAsync(CancellationToken cancellationToken)
     {
         var attempts = 0;
@@ -141,7 +143,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
             _part);
     }
 
-    /// <summary>The version that an attempt whose answer was lost has made; null where there is none. Nobody else writes this blob.</summary>
+    /// <summary>Returns the version created by an attempt whose response was lost, or null. This upload is the blob's only writer.</summary>
     private async Task<string?> FindOwnAsync(CancellationToken cancellationToken, int? attempts = null)
     {
         try
@@ -155,7 +157,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
         }
     }
 
-    /// <summary>Tries once: what stays is found by the sweep of the next start.</summary>
+    /// <summary>Makes one cleanup attempt. The sweep after the next restart handles anything left behind.</summary>
     private async Task RemoveAsync(bool mayBeThere)
     {
         try

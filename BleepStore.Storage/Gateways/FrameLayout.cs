@@ -3,10 +3,11 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>The bytes of a blob at a provider, version 1: what one request for a range brings can be verified by itself.</summary>
+/// <summary>Version 1 of the blob format used at providers. Each frame can be verified independently, which allows verified range reads.</summary>
 /// <remarks>
-/// A blob is frames of 65,536 bytes, the last may be shorter: up to 65,532 bytes of data, then the CRC-32C (little-endian) of the blob id (16 bytes,
-/// big-endian), the frame's number (u64, little-endian) and the data. An empty blob has no frame. A blob of another layout would have a locator that says so.
+/// A blob consists of 65,536-byte frames; the last may be shorter. A frame holds up to 65,532 data bytes followed by the little-endian CRC-32C of the
+/// blob id (16 bytes, big-endian), the frame number (u64, little-endian) and the data. An empty blob has no frames. Any other format must be
+/// identified in the blob's locator.
 /// </remarks>
 internal static class FrameLayout
 {
@@ -18,14 +19,14 @@ internal static class FrameLayout
 
     public static long StoredLength(long length) => length + (Frames(length) * ChecksumSize);
 
-    /// <summary>The length of the blob of which this much is stored.</summary>
+    /// <summary>Converts a stored length to the data length.</summary>
     public static long LengthOf(long storedLength) => Math.Max(0, storedLength - ((storedLength + FrameSize - 1) / FrameSize * ChecksumSize));
 
-    /// <summary>Writes the checksum behind the data of a frame.</summary>
+    /// <summary>Writes the checksum at the end of a frame.</summary>
     public static void Seal(BlobId id, long frame, Span<byte> stored)
         => BinaryPrimitives.WriteUInt32LittleEndian(stored[^ChecksumSize..], ChecksumOf(id, frame, stored[..^ChecksumSize]));
 
-    /// <summary>True when a frame is what was written, at its place.</summary>
+    /// <summary>Verifies a frame's content and position against its checksum.</summary>
     public static bool IsWhole(BlobId id, long frame, ReadOnlySpan<byte> stored)
         => BinaryPrimitives.ReadUInt32LittleEndian(stored[^ChecksumSize..]) == ChecksumOf(id, frame, stored[..^ChecksumSize]);
 

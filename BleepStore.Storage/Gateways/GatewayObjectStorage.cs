@@ -4,16 +4,17 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Keeps blobs at a provider of storage, one object <c>{prefix}{blob id}</c> each; its bytes are described at <see cref="FrameLayout"/>. The object
-/// <c>{prefix}store.json</c> says whose they are. By <see cref="ObjectNaming.Key"/>, whole plain blobs are <c>{prefix}{bucket}/{key}</c> as other programs
-/// expect them, and all objects are told apart by their versions there. <see cref="ObjectLocator"/> is the way back.
+/// Stores each blob at a storage provider as the object <c>{prefix}{blob id}</c>, in the <see cref="FrameLayout"/> format. <c>{prefix}store.json</c>
+/// identifies the owning store. With <see cref="ObjectNaming.Key"/>, unencrypted single-blob objects are stored unmodified as
+/// <c>{prefix}{bucket}/{key}</c> so that other programs can read them, and provider version ids distinguish overwrites. <see cref="ObjectLocator"/>
+/// maps a blob to its provider object.
 /// </summary>
 public sealed class GatewayObjectStorage : IObjectStorage
 {
     private const string IdentityName = "store.json";
     private const int IdentityMaximumBytes = 4096;
 
-    // What one request copies at S3; other providers have no lower bound.
+    // The S3 limit for a single copy request. Other providers allow at least this much.
     private const long MaximumCopy = 5L << 30;
 
     private static readonly TimeSpan LongestUpload = TimeSpan.FromDays(2);
@@ -40,18 +41,18 @@ public sealed class GatewayObjectStorage : IObjectStorage
     /// <inheritdoc/>
     public long? FreeBytes => _provider.FreeBytes;
 
-    /// <summary>What objects there are named by.</summary>
+    /// <summary>The naming scheme for provider objects.</summary>
     public ObjectNaming Naming { get; }
 
-    /// <summary>The store whose blobs lie there, 32 hex digits; null where there was none.</summary>
+    /// <summary>The id of the owning store (32 hex digits), or null if the location is unclaimed.</summary>
     public string? StoreId => _identity?.StoreId;
 
-    /// <summary>The highest boot that may have written there; 0 where there was none.</summary>
+    /// <summary>The highest boot number that may have written to this location, or 0 if it is unclaimed.</summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
-    /// <summary>Reads whose place it is; the provider is the storage's from then on.</summary>
-    /// <exception cref="StorageUnavailableException">The provider cannot be reached or refuses.</exception>
-    /// <exception cref="InvalidDataException">The place was written by a newer release, its identity is damaged, or keys shall name what has no versions.</exception>
+    /// <summary>Opens the backend and reads its store identity. Takes ownership of the provider.</summary>
+    /// <exception cref="StorageUnavailableException">The provider is unreachable or rejected the request.</exception>
+    /// <exception cref="InvalidDataException">The identity is corrupt or from a newer release, or key naming is used without versioning.</exception>
     internal static async ValueTask<GatewayObjectStorage> OpenAsync(
         IBlobProvider provider,
         CancellationToken cancellationToken,
@@ -65,7 +66,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             if (naming == ObjectNaming.Key && !await storage._calls.RunAsync(provider.KeepsVersionsAsync, cancellationToken))
             {
                 throw new InvalidDataException(
-                    $"{provider.Place} keeps no versions, so that an object would be lost with the first PUT that is refused after it. Turn versioning on there, or name objects by id.");
+                    $"Naming objects by key requires versioning on {provider.Place}; without it, a rejected PUT would destroy the existing object. Enable versioning, or name objects by id.");
             }
 
             storage._identity = await storage.ReadIdentityAsync(cancellationToken);
@@ -78,10 +79,10 @@ public sealed class GatewayObjectStorage : IObjectStorage
         }
     }
 
-    /// <summary>Makes it durable that this boot of this store may write there; after that blobs may be written.</summary>
-    /// <param name="storeId">16 random bytes as 32 lower-case hex digits, the same for the whole life of the store.</param>
-    /// <param name="boot">Higher than <see cref="HighestBoot"/>, so that no blob id was ever used before.</param>
-    /// <exception cref="ForeignStoreException">Another store keeps its blobs there; nothing was changed.</exception>
+    /// <summary>Durably claims the location for this store and boot. Call this before writing blobs.</summary>
+    /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
+    /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
+    /// <exception cref="ForeignStoreException">The location belongs to another store. Nothing was changed.</exception>
     public async ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(boot, HighestBoot);
@@ -92,7 +93,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
         var identity = new StoreIdentity(storeId, boot);
         var present = StoreId is null ? null : await ReadIdentityAsync(cancellationToken);
-        // Several servers of one store may start at once: the latest boot stays.
+        // Several servers of the same store may start concurrently. Keep the highest boot number.
         while (present is null || (present.StoreId == storeId && present.HighestBoot < boot))
         {
             try
@@ -103,7 +104,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             }
             catch (ProviderFaultException) when (present is null)
             {
-                // Somebody was first; or this was, and the answer got lost.
+                // Either another server created the identity first, or this write succeeded and its response was lost.
                 present = await ReadIdentityAsync(cancellationToken);
             }
         }
@@ -140,7 +141,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>A whole blob is copied by the provider: what is damaged in it is damaged in the copy, and found when that is read.</remarks>
+    /// <remarks>A full copy runs at the provider without verification. Any corruption is copied too, and is detected when the copy is read.</remarks>
     public async ValueTask<StoredBlob> CopyAsync(
         StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
     {
@@ -207,7 +208,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>What a killed process sent may arrive after the start of the next: only then are uploads and blobs of its boot all there.</remarks>
+    /// <remarks>Waits before cleaning up, because requests from a killed process can reach the provider after the restart.</remarks>
     public async ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken)
     {
         if (boot <= 1)
@@ -215,7 +216,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return;
         }
 
-        // Which boot sends an object that a key names cannot be seen: none takes that long.
+        // A key-named upload does not identify its boot, so use its age to decide whether it is abandoned.
         var longAgo = _time.GetUtcNow() - LongestUpload;
         await _calls.SettleAsync(cancellationToken);
         string? next = null;
@@ -236,9 +237,9 @@ public sealed class GatewayObjectStorage : IObjectStorage
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _provider.DisposeAsync();
 
-    private static FileNotFoundException Absent(StoredBlob blob) => new($"Blob {blob.Id} is absent.");
+    private static FileNotFoundException Absent(StoredBlob blob) => new($"Blob {blob.Id} does not exist.");
 
-    /// <summary>The object that a blob becomes. One that a key names replaces what is there, which stays as a version.</summary>
+    /// <summary>Chooses the provider object for a blob. A key-named object overwrites the current one, which becomes a noncurrent version.</summary>
     private NewObject TargetOf(BlobAddress address)
         => Naming == ObjectNaming.Key && KeyNames.Of(address) is { } name
             ? new NewObject(name, MustBeNew: false, address.Id)
