@@ -23,7 +23,7 @@ internal sealed record BackupArguments(
     Func<S3Access> Access);
 
 /// <summary>The commands <c>backup …</c> and <c>restore</c>.</summary>
-internal sealed class BackupCommands(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+internal sealed class BackupCommands(CommandBuilder cli)
 {
     private readonly Option<string?> _config = new("--config") { Description = "YAML configuration file (default: ./bleepstore.yaml if present)", HelpName = "FILE" };
     private readonly Option<string?> _data = new("--data") { Description = "Folder of the store, with metadata and objects below it (data, default ./data)", HelpName = "DIR" };
@@ -42,36 +42,41 @@ internal sealed class BackupCommands(IReadOnlyDictionary<string, string> environ
 
     private Command Backup()
     {
-        var command = With(
-            new Command("backup", "Backs up a store, running or not, to a folder or an S3 server; what is there already is not copied again."),
+        var command = WithTarget(
+            "backup",
+            "Backs up a store, running or not, to a folder or an S3 server; what is there already is not copied again.",
             isOptional: true,
             [_keep, _withRootKey, _rate, _endpoint, _region, _json, _url, _config, _data],
-            (arguments, _, token) => BackupCommand.RunAsync(arguments, environment, output, errors, token));
-        command.Subcommands.Add(With(
-            new Command("list", "Lists the snapshots of a backup."),
+            (arguments, _, token) => BackupCommand.RunAsync(arguments, cli.Environment, cli.Output, cli.Errors, token));
+        command.Subcommands.Add(WithTarget(
+            "list",
+            "Lists the snapshots of a backup.",
             isOptional: false,
             [_endpoint, _region, _json],
-            (arguments, _, token) => BackupCommand.ListAsync(arguments, output, errors, token)));
-        command.Subcommands.Add(With(
-            new Command("verify", "Reads all of a backup and reports what could not be restored."),
+            (arguments, _, token) => BackupCommand.ListAsync(arguments, cli.Output, cli.Errors, token)));
+        command.Subcommands.Add(WithTarget(
+            "verify",
+            "Reads all of a backup and reports what could not be restored.",
             isOptional: false,
             [_repair, _endpoint, _region, _json],
-            (arguments, parsed, token) => BackupCommand.VerifyAsync(arguments, parsed.GetValue(_repair), output, errors, token)));
-        command.Subcommands.Add(With(
-            new Command("prune", "Removes all but the latest snapshots, and what they alone needed."),
+            (arguments, parsed, token) => BackupCommand.VerifyAsync(arguments, parsed.GetValue(_repair), cli.Output, cli.Errors, token)));
+        command.Subcommands.Add(WithTarget(
+            "prune",
+            "Removes all but the latest snapshots, and what they alone needed.",
             isOptional: false,
             [_keep, _endpoint, _region],
-            (arguments, _, token) => BackupCommand.PruneAsync(arguments, output, token)));
+            (arguments, _, token) => BackupCommand.PruneAsync(arguments, cli.Output, token)));
         return command;
     }
 
-    private Command Restore() => With(
-        new Command("restore", "Restores a snapshot into the empty place that the configuration names."),
+    private Command Restore() => WithTarget(
+        "restore",
+        "Restores a snapshot into the empty place that the configuration names.",
         isOptional: false,
         [_snapshot, _endpoint, _region, _json, _config, _data],
-        (arguments, parsed, token) => RestoreCommand.RunAsync(arguments, parsed.GetValue(_snapshot), environment, output, errors, token));
+        (arguments, parsed, token) => RestoreCommand.RunAsync(arguments, parsed.GetValue(_snapshot), cli.Environment, cli.Output, cli.Errors, token));
 
-    private Command With(Command command, bool isOptional, Option[] options, Func<BackupArguments, ParseResult, CancellationToken, Task<int>> run)
+    private Command WithTarget(string verb, string description, bool isOptional, Option[] options, Func<BackupArguments, ParseResult, CancellationToken, Task<int>> run)
     {
         // With subcommands the parser would ask for it there, too.
         var target = new Argument<string?>("TARGET")
@@ -79,13 +84,7 @@ internal sealed class BackupCommands(IReadOnlyDictionary<string, string> environ
             Description = "A folder, or s3://BUCKET/PREFIX",
             Arity = isOptional ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
         };
-        command.Arguments.Add(target);
-        foreach (var option in options)
-        {
-            command.Options.Add(option);
-        }
-
-        command.SetAction((parsed, cancellationToken) => CommandGuard.RunAsync(errors, async () =>
+        return cli.Create(verb, description, [target, .. options], async (parsed, cancellationToken) =>
         {
             var name = parsed.GetValue(target) ?? throw new ConfigurationException("TARGET: where should the backup go? Name a folder or s3://BUCKET/PREFIX.");
             try
@@ -96,8 +95,7 @@ internal sealed class BackupCommands(IReadOnlyDictionary<string, string> environ
             {
                 throw new Server.Hosting.StartException(ExitCodes.Failure, e.Message, e);
             }
-        }));
-        return command;
+        });
     }
 
     private BackupArguments Read(string target, ParseResult parsed)
@@ -122,7 +120,7 @@ internal sealed class BackupCommands(IReadOnlyDictionary<string, string> environ
             Find(parsed, _url),
             Find(parsed, _json),
             new BackupSettings(keep, Find(parsed, _withRootKey), rate),
-            () => S3Access.Read(endpoint, region, environment));
+            () => S3Access.Read(endpoint, region, cli.Environment));
     }
 
     private static T? Find<T>(ParseResult parsed, Option<T> option) => parsed.GetResult(option) is null ? default : parsed.GetValue(option);

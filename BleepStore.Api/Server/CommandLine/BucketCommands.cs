@@ -11,59 +11,45 @@ using BleepStore.Api.Server.Hosting;
 namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>The commands <c>bucket …</c>: what a first start needs of S3 where no client is installed. They ask a running server as its root account.</summary>
-internal sealed class BucketCommands(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+internal sealed class BucketCommands(CommandBuilder cli)
 {
-    private readonly CommonOptions _common = new();
     private readonly Option<string?> _url = OwnServer.CreateUrlOption();
 
-    /// <summary>The group, ready to be parsed.</summary>
     public Command Create()
     {
-        var name = new Argument<string>("BUCKET");
-        var group = new Command("bucket", "Buckets of a running server.");
-        group.Subcommands.Add(Ask("list", "Lists the buckets of the root account.", async (client, _, token) =>
+        var name = new Argument<string>("BUCKET") { Description = "Bucket name" };
+        return new Command("bucket", "Manage buckets on a running server.")
         {
-            var buckets = (await client.ListBucketsAsync(token)).Buckets ?? [];
-            return new BucketPage([.. buckets.Select(bucket => new BucketView(bucket.BucketName, bucket.CreationDate))]);
-        }));
-        group.Subcommands.Add(Ask("create", "Makes a bucket.", async (client, parsed, token) =>
-        {
-            var bucket = parsed.GetValue(name)!;
-            await client.PutBucketAsync(bucket, token);
-            return new BucketView(bucket, Created: null);
-        }, name));
-        group.Subcommands.Add(Ask("delete", "Deletes an empty bucket.", async (client, parsed, token) =>
-        {
-            await client.DeleteBucketAsync(parsed.GetValue(name)!, token);
-            return null;
-        }, name));
-        return group;
+            Request("list", "List the root account's buckets.", [], async (client, _, token) =>
+            {
+                var buckets = (await client.ListBucketsAsync(token)).Buckets ?? [];
+                return new BucketPage([.. buckets.Select(bucket => new BucketView(bucket.BucketName, bucket.CreationDate))]);
+            }),
+            Request("create", "Create a bucket.", [name], async (client, parsed, token) =>
+            {
+                var bucket = parsed.GetValue(name)!;
+                await client.PutBucketAsync(bucket, token);
+                return new BucketView(bucket, Created: null);
+            }),
+            Request("delete", "Delete an empty bucket.", [name], async (client, parsed, token) =>
+            {
+                await client.DeleteBucketAsync(parsed.GetValue(name)!, token);
+                return null;
+            }),
+        };
     }
 
-    private Command Ask(string verb, string description, Func<AmazonS3Client, ParseResult, CancellationToken, Task<object?>> ask, params Argument[] arguments)
-    {
-        var command = new Command(verb, description);
-        foreach (var argument in arguments)
+    private Command Request(string verb, string description, Argument[] arguments, Func<AmazonS3Client, ParseResult, CancellationToken, Task<object?>> send)
+        => cli.CreateConfigured(verb, description, [.. arguments, _url], async (parsed, options, cancellationToken) =>
         {
-            command.Arguments.Add(argument);
-        }
-
-        foreach (var option in _common.All.Append(_url))
-        {
-            command.Options.Add(option);
-        }
-
-        command.SetAction((parsed, cancellationToken) => CommandGuard.RunAsync(errors, async () =>
-        {
-            var options = CommonOptions.Load(_common.FileOf(parsed), environment, _common.FlagsOf(parsed), errors);
             var server = OwnServer.FindS3(options.Server, parsed.GetValue(_url));
             using var handler = OwnServer.CreateHandler(options.Server);
             using var client = Connect(options, server, handler);
             try
             {
-                if (await ask(client, parsed, cancellationToken) is { } answer)
+                if (await send(client, parsed, cancellationToken) is { } result)
                 {
-                    await output.WriteLineAsync(JsonSerializer.Serialize(answer, AdminAnswer.Json.GetTypeInfo(answer.GetType())));
+                    await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, AdminAnswer.Json.GetTypeInfo(result.GetType())));
                 }
 
                 return ExitCodes.Success;
@@ -76,9 +62,7 @@ internal sealed class BucketCommands(IReadOnlyDictionary<string, string> environ
             {
                 throw new StartException(ExitCodes.Failure, $"There is no answer from {server}: {e.Message}", e);
             }
-        }));
-        return command;
-    }
+        });
 
     /// <summary>A client of a server by this configuration, which asks as its root.</summary>
     public static AmazonS3Client Connect(BleepStoreOptions options, Uri server, HttpMessageHandler handler) => new(

@@ -12,15 +12,7 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>Checks a store that no server has: <c>fsck</c> and <c>scrub</c>. Unless asked to repair, it changes nothing.</summary>
 internal static class CheckCommand
 {
-    public static Task<int> RunAsync(
-        Func<CheckArguments> read,
-        IReadOnlyDictionary<string, string> environment,
-        TextWriter output,
-        TextWriter errors,
-        CancellationToken cancellationToken)
-        => CommandGuard.RunAsync(errors, () => CheckAsync(read(), environment, output, errors, cancellationToken));
-
-    private static async Task<int> CheckAsync(
+    public static async Task<int> RunAsync(
         CheckArguments arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
     {
         using var signals = new StopSignals(cancellationToken);

@@ -23,8 +23,7 @@ internal static class CommandLineRun
             environment = new Dictionary<string, string>(environment, StringComparer.Ordinal) { [DataFolder.CheckoutVariable] = checkout };
         }
 
-        var options = new ServeOptions();
-        var root = BuildRoot(options, environment, output, errors);
+        var root = BuildRoot(new CommandBuilder(environment, output, errors));
         var parsed = root.Parse(arguments);
         if (parsed.Errors.Count > 0)
         {
@@ -66,34 +65,30 @@ internal static class CommandLineRun
     private static IEnumerable<string> Path(SymbolResult? result)
         => result is CommandResult command ? [.. Path(command.Parent), command.Parent is null ? "bleepstore" : command.Command.Name] : [];
 
-    private static RootCommand BuildRoot(ServeOptions options, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+    /// <summary>Builds the command tree. <c>docs/cli.md</c> is generated from it.</summary>
+    public static RootCommand BuildRoot(CommandBuilder cli)
     {
+        var options = new ServeOptions();
         var root = new RootCommand("BleepStore: an S3-compatible object store.");
-        var serve = new Command("serve", "Serves S3 until SIGTERM or Ctrl-C (the default).");
-        foreach (var option in options.All)
-        {
-            root.Options.Add(option);
-            serve.Options.Add(option);
-        }
-
-        foreach (var command in new[] { root, serve })
-        {
-            command.SetAction((parsed, cancellationToken) => ServeCommand.RunAsync(options.Read(parsed, environment), output, errors, cancellationToken));
-        }
-
+        cli.Bind(root, options.All, ServeAsync);
+        var serve = cli.Create("serve", "Run the server until SIGTERM or Ctrl-C (the default command).", options.All, ServeAsync);
         options.AddFolderTo(serve);
-        root.Subcommands.Add(serve);
         var checks = new CheckOptions();
-        root.Subcommands.Add(CheckCommandOf(
-            "fsck", "Holds metadata and bytes against each other, in both directions, while no server runs.", checks.OfFsck, checks.ReadFsck));
-        root.Subcommands.Add(CheckCommandOf(
-            "scrub", "Reads and verifies all bytes of all objects, while no server runs.", checks.OfScrub, checks.ReadScrub));
-        foreach (var command in new AdminCommands(environment, output, errors).All.Append(new ClusterCommands(environment, output, errors).Create()).Concat(new BackupCommands(environment, output, errors).All)
-            .Append(new BucketCommands(environment, output, errors).Create())
-            .Append(new HealthCommand(environment, output, errors).Create())
-            .Append(new MetaCommands(environment, output, errors).Create())
-            .Append(new ImportCommand(environment, output, errors).Create())
-            .Append(new DevCommand(environment, output, errors).Create()))
+        Command[] commands =
+        [
+            serve,
+            CreateCheck("fsck", "Check metadata and object data for consistency (offline).", checks.OfFsck, checks.ReadFsck),
+            CreateCheck("scrub", "Read and verify all object data (offline).", checks.OfScrub, checks.ReadScrub),
+            .. new AdminCommands(cli).All,
+            new ClusterCommands(cli).Create(),
+            .. new BackupCommands(cli).All,
+            new BucketCommands(cli).Create(),
+            new HealthCommand(cli).Create(),
+            new MetaCommands(cli).Create(),
+            new ImportCommand(cli).Create(),
+            new DevCommand(cli).Create(),
+        ];
+        foreach (var command in commands)
         {
             root.Subcommands.Add(command);
         }
@@ -112,16 +107,14 @@ internal static class CommandLineRun
 
         return root;
 
-        Command CheckCommandOf(string name, string description, IEnumerable<Option> all, Func<ParseResult, CheckArguments> read)
-        {
-            var command = new Command(name, description);
-            foreach (var option in all)
-            {
-                command.Options.Add(option);
-            }
+        Task<int> ServeAsync(ParseResult parsed, CancellationToken cancellationToken)
+            => ServeCommand.RunAsync(options.Read(parsed, cli.Environment), cli.Output, cli.Errors, cancellationToken);
 
+        Command CreateCheck(string name, string description, IEnumerable<Option> all, Func<ParseResult, CheckArguments> read)
+        {
+            var command = cli.Create(name, description, all, (parsed, cancellationToken)
+                => CheckCommand.RunAsync(read(parsed), cli.Environment, cli.Output, cli.Errors, cancellationToken));
             checks.AddFolderTo(command);
-            command.SetAction((parsed, cancellationToken) => CheckCommand.RunAsync(() => read(parsed), environment, output, errors, cancellationToken));
             return command;
         }
     }

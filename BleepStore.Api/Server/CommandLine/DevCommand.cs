@@ -9,7 +9,7 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary><c>dev --nodes 3</c>: a whole cluster on this machine, to try what it does. Its machines share a process, and little else.</summary>
-internal sealed class DevCommand(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+internal sealed class DevCommand(CommandBuilder cli)
 {
     private const int PortsPerNode = 10;
     private const int ClusterPorts = 3;
@@ -18,12 +18,11 @@ internal sealed class DevCommand(IReadOnlyDictionary<string, string> environment
     private readonly Option<string> _data = new("--data") { Description = "Folder with one folder for each (default: ./data-dev)", HelpName = "DIR", DefaultValueFactory = _ => "./data-dev" };
     private readonly Option<int> _port = new("--port") { Description = "Port of the first; the next ones are 10 apart", HelpName = "PORT", DefaultValueFactory = _ => 9000 };
 
-    public Command Create()
-    {
-        var command = new Command("dev", "Runs a cluster on this machine, until Ctrl-C. Needs the program etcd.") { _nodes, _data, _port };
-        command.SetAction((parsed, cancellationToken) => CommandGuard.RunAsync(errors, () => RunAsync(parsed.GetValue(_nodes), parsed.GetValue(_data)!, parsed.GetValue(_port), cancellationToken)));
-        return command;
-    }
+    public Command Create() => cli.Create(
+        "dev",
+        "Run a local development cluster until Ctrl-C. Requires etcd.",
+        [_nodes, _data, _port],
+        (parsed, cancellationToken) => RunAsync(parsed.GetValue(_nodes), parsed.GetValue(_data)!, parsed.GetValue(_port), cancellationToken));
 
     private async Task<int> RunAsync(int nodes, string data, int port, CancellationToken cancellationToken)
     {
@@ -40,7 +39,7 @@ internal sealed class DevCommand(IReadOnlyDictionary<string, string> environment
             servers.AddRange(await Task.WhenAll(Enumerable.Range(0, nodes).Select(node => StartAsync(node, nodes, Path.GetFullPath(data), port, secret, signals.Stop))));
             foreach (var server in servers)
             {
-                await output.WriteLineAsync($"S3 on {server.S3Url}, console and admin API on {server.AdminUrl}");
+                await cli.Output.WriteLineAsync($"S3 on {server.S3Url}, console and admin API on {server.AdminUrl}");
             }
 
             await signals.WaitAsync(CancellationToken.None);
@@ -63,7 +62,7 @@ internal sealed class DevCommand(IReadOnlyDictionary<string, string> environment
     private Task<BleepStoreServer> StartAsync(int node, int nodes, string data, int port, string secret, CancellationToken cancellationToken)
     {
         var first = port + (node * PortsPerNode);
-        var values = new Dictionary<string, string>(environment, StringComparer.Ordinal)
+        var values = new Dictionary<string, string>(cli.Environment, StringComparer.Ordinal)
         {
             ["BLEEPSTORE__DATA"] = Path.Join(data, Name(node)),
             ["BLEEPSTORE__SERVER__PORT"] = Text(first),
@@ -79,7 +78,7 @@ internal sealed class DevCommand(IReadOnlyDictionary<string, string> environment
             values[string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__CLUSTER__PEERS__{peer}__ADDR")] = $"127.0.0.1:{Text(port + (peer * PortsPerNode) + ClusterPorts)}";
         }
 
-        var options = CommonOptions.Load(file: null, values, new Dictionary<string, SourcedValue>(), errors);
+        var options = CommonOptions.Load(file: null, values, new Dictionary<string, SourcedValue>(), cli.Errors);
         return BleepStoreServer.StartAsync(options, new HostEnvironmentValues { Variables = values }, cancellationToken);
     }
 

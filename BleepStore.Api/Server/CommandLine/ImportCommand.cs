@@ -10,33 +10,25 @@ using BleepStore.Api.Server.Hosting;
 namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>The command <c>import s3://BUCKET</c>: copies a bucket of another S3 server into the one that runs by the configuration.</summary>
-internal sealed class ImportCommand(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+internal sealed class ImportCommand(CommandBuilder cli)
 {
     private const string Scheme = "s3://";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
 
-    private readonly CommonOptions _common = new();
     private readonly Argument<string> _source = new("SOURCE") { Description = "s3://BUCKET or s3://BUCKET/PREFIX" };
     private readonly Option<string?> _to = new("--to") { Description = "Name of the bucket here (default: the same)", HelpName = "BUCKET" };
     private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "URL of the other server (default: as the AWS CLI finds it)", HelpName = "URL" };
     private readonly Option<string?> _region = new("--region") { Description = "Its region", HelpName = "REGION" };
     private readonly Option<string?> _url = OwnServer.CreateUrlOption();
 
-    public Command Create()
-    {
-        var command = new Command("import", "Copies a bucket of any S3 server into a running one, with versions, metadata, tags, locks and times. Run again, it goes on.");
-        command.Arguments.Add(_source);
-        foreach (var option in _common.All.Concat([_to, _endpoint, _region, _url]))
-        {
-            command.Options.Add(option);
-        }
+    public Command Create() => cli.CreateConfigured(
+        "import",
+        "Copy a bucket from another S3 server, including versions, metadata, tags, locks and timestamps. Run it again to resume.",
+        [_source, _to, _endpoint, _region, _url],
+        RunAsync);
 
-        command.SetAction((parsed, token) => CommandGuard.RunAsync(errors, () => RunAsync(parsed, token)));
-        return command;
-    }
-
-    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
     {
         var source = parsed.GetValue(_source)!;
         var name = source.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) ? source[Scheme.Length..].Split('/', 2) : [""];
@@ -46,7 +38,6 @@ internal sealed class ImportCommand(IReadOnlyDictionary<string, string> environm
         }
 
         using var signals = new StopSignals(cancellationToken);
-        var options = CommonOptions.Load(_common.FileOf(parsed), environment, _common.FlagsOf(parsed), errors);
         var server = OwnServer.FindS3(options.Server, parsed.GetValue(_url));
         using var there = Connect(parsed);
         using var handler = OwnServer.CreateHandler(options.Server);
@@ -57,14 +48,14 @@ internal sealed class ImportCommand(IReadOnlyDictionary<string, string> environm
         {
             while (await Task.WhenAny(run, Task.Delay(ProgressInterval, signals.Stop)) != run && !signals.Stop.IsCancellationRequested)
             {
-                await errors.WriteLineAsync(Describe(progress));
+                await cli.Errors.WriteLineAsync(Describe(progress));
             }
 
             await run;
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {
-            await errors.WriteLineAsync($"bleepstore: stopped; run it again to go on. {Describe(progress)}");
+            await cli.Errors.WriteLineAsync($"bleepstore: stopped; run it again to go on. {Describe(progress)}");
             return ExitCodes.Interrupted;
         }
         catch (Exception e) when (e is AmazonS3Exception or AmazonClientException or HttpRequestException)
@@ -74,10 +65,10 @@ internal sealed class ImportCommand(IReadOnlyDictionary<string, string> environm
 
         foreach (var fault in progress.Faults)
         {
-            await errors.WriteLineAsync($"bleepstore: not copied: {fault}");
+            await cli.Errors.WriteLineAsync($"bleepstore: not copied: {fault}");
         }
 
-        await output.WriteLineAsync($"import: {Describe(progress)}");
+        await cli.Output.WriteLineAsync($"import: {Describe(progress)}");
         return progress.Faults.IsEmpty ? ExitCodes.Success : ExitCodes.Failure;
     }
 
@@ -88,7 +79,7 @@ internal sealed class ImportCommand(IReadOnlyDictionary<string, string> environm
     {
         try
         {
-            return S3Access.Read(parsed.GetValue(_endpoint), parsed.GetValue(_region), environment).Connect(RequestTimeout, retries: 4);
+            return S3Access.Read(parsed.GetValue(_endpoint), parsed.GetValue(_region), cli.Environment).Connect(RequestTimeout, retries: 4);
         }
         catch (BackupTargetException e)
         {

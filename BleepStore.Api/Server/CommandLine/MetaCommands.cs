@@ -11,43 +11,22 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>The commands <c>meta export</c> and <c>meta import</c>, which move metadata between engines. The bytes stay where they are.</summary>
-internal sealed class MetaCommands(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+internal sealed class MetaCommands(CommandBuilder cli)
 {
-    private readonly CommonOptions _common = new();
     private readonly Argument<string> _file = new("FILE") { Description = "The file of the metadata" };
     private readonly Option<bool> _credentials = new("--include-credentials") { Description = "Write the secrets of access keys into the file, readable for everybody who has it" };
     private readonly Option<string?> _tables = new("--tables") { Description = $"Some of {string.Join(", ", MetadataExport.Sections)}, with commas (default: all)", HelpName = "NAMES" };
     private readonly Option<bool> _merge = new("--merge") { Description = "What is there stays (the default)" };
     private readonly Option<bool> _replace = new("--replace") { Description = "What the file has takes the place of what is there" };
 
-    public Command Create()
+    public Command Create() => new("meta", "Move metadata between engines. Object data is not copied.")
     {
-        var group = new Command("meta", "Moves metadata from one engine to another; the bytes of objects stay where they are.");
-        var export = new Command("export", "Writes the metadata of a store as JSON. Of a store on this machine's disks while no server runs, of a shared one at any time.");
-        var import = new Command("import", "Puts an export into the metadata that the configuration names, while no server runs on it.");
-        foreach (var command in new[] { export, import })
-        {
-            command.Arguments.Add(_file);
-            foreach (var option in _common.All)
-            {
-                command.Options.Add(option);
-            }
+        cli.CreateConfigured("export", "Export metadata as JSON. Stop the server first unless it uses a shared database.", [_file, _credentials, _tables], ExportAsync),
+        cli.CreateConfigured("import", "Import a metadata export into the configured engine (offline).", [_file, _merge, _replace], ImportAsync),
+    };
 
-            group.Subcommands.Add(command);
-        }
-
-        export.Options.Add(_credentials);
-        export.Options.Add(_tables);
-        import.Options.Add(_merge);
-        import.Options.Add(_replace);
-        export.SetAction((parsed, token) => CommandGuard.RunAsync(errors, () => ExportAsync(parsed, token)));
-        import.SetAction((parsed, token) => CommandGuard.RunAsync(errors, () => ImportAsync(parsed, token)));
-        return group;
-    }
-
-    private async Task<int> ExportAsync(ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> ExportAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
     {
-        var options = CommonOptions.Load(_common.FileOf(parsed), environment, _common.FlagsOf(parsed), errors);
         var sections = (parsed.GetValue(_tables) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         if (sections.FirstOrDefault(section => !MetadataExport.Sections.Contains(section, StringComparer.Ordinal)) is { } unknown)
         {
@@ -57,7 +36,7 @@ internal sealed class MetaCommands(IReadOnlyDictionary<string, string> environme
         RequireThere(options.Metadata);
         await using var metadata = await OpenAsync(options, isReadOnly: true, newStoreId: null, cancellationToken);
         await using var snapshot = await OpenSnapshotAsync(metadata, cancellationToken);
-        var rootKey = parsed.GetValue(_credentials) ? RootKeyFile.Open(options, environment, mayCreate: false) : null;
+        var rootKey = parsed.GetValue(_credentials) ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : null;
         var path = Path.GetFullPath(parsed.GetValue(_file)!);
         var unfinished = path + ".new";
         long count;
@@ -73,18 +52,17 @@ internal sealed class MetaCommands(IReadOnlyDictionary<string, string> environme
         }
 
         File.Move(unfinished, path, overwrite: true);
-        await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"export: {count} entries of {options.Metadata.Place} in {path}"));
+        await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"export: {count} entries of {options.Metadata.Place} in {path}"));
         return ExitCodes.Success;
     }
 
-    private async Task<int> ImportAsync(ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> ImportAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
     {
         if (parsed.GetValue(_merge) && parsed.GetValue(_replace))
         {
             throw new ConfigurationException("--merge and --replace: only one of the two can be meant.");
         }
 
-        var options = CommonOptions.Load(_common.FileOf(parsed), environment, _common.FlagsOf(parsed), errors);
         var path = Path.GetFullPath(parsed.GetValue(_file)!);
         if (!File.Exists(path))
         {
@@ -112,21 +90,21 @@ internal sealed class MetaCommands(IReadOnlyDictionary<string, string> environme
             if (exported.RootKey is { } former)
             {
                 var hasNone = (await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken)).IsEmpty;
-                keys = (former, RootKeyFile.Open(options, environment, mayCreate: hasNone));
+                keys = (former, RootKeyFile.Open(options, cli.Environment, mayCreate: hasNone));
             }
 
             await using var file = File.OpenRead(path);
             var counts = await new MetadataImport(metadata, parsed.GetValue(_replace), keys, TimeProvider.System).RunAsync(file, cancellationToken);
-            await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"import: {counts.Taken} entries taken, {counts.Present} were there"));
+            await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"import: {counts.Taken} entries taken, {counts.Present} were there"));
             if (counts.WithoutSecret > 0)
             {
-                await errors.WriteLineAsync(string.Create(
+                await cli.Errors.WriteLineAsync(string.Create(
                     CultureInfo.InvariantCulture, $"bleepstore: {counts.WithoutSecret} access keys were left out, since the file has no secrets: export with --include-credentials, or make new keys."));
             }
 
             if (counts.WithoutBytes > 0)
             {
-                await errors.WriteLineAsync(string.Create(
+                await cli.Errors.WriteLineAsync(string.Create(
                     CultureInfo.InvariantCulture, $"bleepstore: {counts.WithoutBytes} objects of another product were left out: copy them with bleepstore import s3://BUCKET."));
             }
 
@@ -146,7 +124,7 @@ internal sealed class MetaCommands(IReadOnlyDictionary<string, string> environme
         }
         catch (NotSupportedException)
         {
-            await errors.WriteLineAsync($"bleepstore: warning: {metadata.Engine} shows no earlier state: what is written in the meantime may be in the file in part.");
+            await cli.Errors.WriteLineAsync($"bleepstore: warning: {metadata.Engine} shows no earlier state: what is written in the meantime may be in the file in part.");
             return metadata;
         }
     }
@@ -168,7 +146,7 @@ internal sealed class MetaCommands(IReadOnlyDictionary<string, string> environme
     {
         try
         {
-            return await MetadataPlace.OpenAsync(options.Metadata, new HostEnvironmentValues { Variables = environment }, isReadOnly, cancellationToken, newStoreId);
+            return await MetadataPlace.OpenAsync(options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly, cancellationToken, newStoreId);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or MetadataFormatException)
         {

@@ -1,0 +1,69 @@
+using System.CommandLine;
+using BleepStore.Api.Server.Configuration;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>Creates CLI commands with the shared options and error handling. Each action returns the process exit code.</summary>
+internal sealed class CommandBuilder(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+{
+    private readonly CommonOptions _common = new();
+    private readonly Option<string?> _adminUrl = new("--url") { Description = "Admin API URL (default: from the configuration)", HelpName = "URL" };
+
+    public IReadOnlyDictionary<string, string> Environment => environment;
+
+    public TextWriter Output => output;
+
+    public TextWriter Errors => errors;
+
+    /// <summary>Creates a command that takes only the given arguments and options.</summary>
+    public Command Create(string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, CancellationToken, Task<int>> action)
+    {
+        var command = new Command(name, description);
+        Bind(command, symbols, action);
+        return command;
+    }
+
+    /// <summary>Creates a command that loads the configuration. Adds <c>--config</c> and <c>--data</c>.</summary>
+    public Command CreateConfigured(
+        string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, BleepStoreOptions, CancellationToken, Task<int>> action)
+        => Create(name, description, [.. symbols, .. _common.All], (parsed, cancellationToken)
+            => action(parsed, CommonOptions.Load(_common.FileOf(parsed), environment, _common.FlagsOf(parsed), errors), cancellationToken));
+
+    /// <summary>Creates a command that calls the admin API of a running server. Adds <c>--url</c>, <c>--config</c> and <c>--data</c>.</summary>
+    public Command CreateAdmin(
+        string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, AdminClient, CancellationToken, Task<int>> action)
+        => CreateConfigured(name, description, [.. symbols, _adminUrl], async (parsed, options, cancellationToken) =>
+        {
+            using var client = new AdminClient(options, parsed.GetValue(_adminUrl));
+            return await action(parsed, client, cancellationToken);
+        });
+
+    /// <summary>Adds arguments, options and an action to an existing command.</summary>
+    public void Bind(Command command, IEnumerable<Symbol> symbols, Func<ParseResult, CancellationToken, Task<int>> action)
+    {
+        foreach (var symbol in symbols)
+        {
+            if (symbol is Argument argument)
+            {
+                command.Arguments.Add(argument);
+            }
+            else
+            {
+                command.Options.Add((Option)symbol);
+            }
+        }
+
+        command.SetAction((parsed, cancellationToken) => CommandGuard.RunAsync(errors, () => action(parsed, cancellationToken)));
+    }
+
+    /// <summary>Prints a command's result, unless it is empty, and returns the success exit code.</summary>
+    public async Task<int> PrintAsync(string result)
+    {
+        if (result.Length > 0)
+        {
+            await output.WriteLineAsync(result.TrimEnd());
+        }
+
+        return ExitCodes.Success;
+    }
+}
