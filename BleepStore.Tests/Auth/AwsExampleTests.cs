@@ -107,7 +107,7 @@ public sealed class AwsExampleTests
     [Fact]
     public async Task The_published_post_policy_signature_verifies()
     {
-        _fixture.Clock.Set(new DateTimeOffset(2015, 12, 29, 0, 0, 0, TimeSpan.Zero));
+        _fixture.Clock.AdjustTime(new DateTimeOffset(2015, 12, 29, 0, 0, 0, TimeSpan.Zero));
         const string policy =
             "eyAiZXhwaXJhdGlvbiI6ICIyMDE1LTEyLTMwVDEyOjAwOjAwLjAwMFoiLA0KICAiY29uZGl0aW9ucyI6IFsNCiAgICB7ImJ1Y2tldCI6ICJzaW"
             + "d2NGV4YW1wbGVidWNrZXQifSwNCiAgICBbInN0YXJ0cy13aXRoIiwgIiRrZXkiLCAidXNlci91c2VyMS8iXSwNCiAgICB7ImFjbCI6ICJwdWJs"

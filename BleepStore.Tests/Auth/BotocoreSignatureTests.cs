@@ -19,7 +19,7 @@ public sealed class BotocoreSignatureTests
     {
         var vector = Vectors.Single(vector => vector.GetProperty("name").GetString() == name);
         var fixture = new VerifierFixture(SignatureV2Mode.All);
-        fixture.Clock.Set(DateTimeOffset.FromUnixTimeSeconds(vector.GetProperty("now").GetInt64()));
+        fixture.Clock.AdjustTime(DateTimeOffset.FromUnixTimeSeconds(vector.GetProperty("now").GetInt64()));
         var request = new TestRequest(vector.GetProperty("method").GetString()!, vector.GetProperty("target").GetString()!);
         foreach (var header in vector.GetProperty("headers").EnumerateArray())
         {

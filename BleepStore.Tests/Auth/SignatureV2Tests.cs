@@ -15,7 +15,7 @@ public sealed class SignatureV2Tests
     [Fact]
     public async Task The_published_url_verifies()
     {
-        _fixture.Clock.Set(DateTimeOffset.FromUnixTimeSeconds(1175139620));
+        _fixture.Clock.AdjustTime(DateTimeOffset.FromUnixTimeSeconds(1175139620));
         var request = new TestRequest("GET", "/photos/puppy.jpg?AWSAccessKeyId=AKIAIOSFODNN7EXAMPLE"
             + "&Signature=NpgCjnDzrM%2BWFzoENXmpNDUsSn8%3D&Expires=1175139620", "johnsmith.s3.amazonaws.com");
         request.HostBucket = "johnsmith";
@@ -32,7 +32,7 @@ public sealed class SignatureV2Tests
     public async Task The_published_header_verifies_where_everything_is_allowed()
     {
         var fixture = new VerifierFixture(SignatureV2Mode.All);
-        fixture.Clock.Set(new DateTimeOffset(2007, 3, 27, 19, 40, 0, TimeSpan.Zero));
+        fixture.Clock.AdjustTime(new DateTimeOffset(2007, 3, 27, 19, 40, 0, TimeSpan.Zero));
         var request = new TestRequest("GET", "/photos/puppy.jpg", "awsexamplebucket1.us-west-1.s3.amazonaws.com");
         request.HostBucket = "awsexamplebucket1";
         request.With("Date", "Tue, 27 Mar 2007 19:36:42 +0000")

@@ -36,9 +36,9 @@ public sealed class SignatureV4QueryTests
     public async Task A_url_from_the_future_is_not_valid_yet()
     {
         var request = Presigned("/b/k", "604800");
-        _fixture.Clock.Advance(TimeSpan.FromMinutes(-15));
+        _fixture.Clock.AdjustTime(VerifierFixture.Now.AddMinutes(-15));
         (await _fixture.VerifyAsync(request)).IsSigned.ShouldBeTrue("fifteen minutes are allowed");
-        _fixture.Clock.Advance(TimeSpan.FromSeconds(-1));
+        _fixture.Clock.AdjustTime(VerifierFixture.Now.AddMinutes(-15).AddSeconds(-1));
         (await _fixture.RefuseAsync(request, S3Errors.AccessDenied)).Message.ShouldBe("Request is not valid yet");
     }
 

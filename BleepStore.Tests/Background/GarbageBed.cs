@@ -7,7 +7,6 @@ using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Memory;
 using BleepStore.Tests.Api;
-using BleepStore.Tests.Auth;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Background;

@@ -5,7 +5,6 @@ using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Memory;
-using BleepStore.Tests.Auth;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage;
 using Microsoft.Extensions.Logging;

@@ -2,7 +2,6 @@ using BleepStore.Api.Maintenance.Background;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Auth;
 
 namespace BleepStore.Tests.Background;
 

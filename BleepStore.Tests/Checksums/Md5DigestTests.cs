@@ -3,7 +3,6 @@ using System.Runtime.Intrinsics.X86;
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Api.Wire.Checksums;
-using BleepStore.Tests.Observability;
 
 namespace BleepStore.Tests.Checksums;
 
@@ -81,7 +80,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
             return;
         }
 
-        var time = new ManualTime();
+        var time = new ObservedTimeProvider();
         byte[][] bodies = [.. Enumerable.Range(0, lanes + 3).Select(body => RandomBytes(new Random(body), 65_536 - 130 + (body * 13)))];
         var digests = Open(Widths[width](time, 1), bodies.Length);
         var pieces = digests[..^4].Select((digest, body) => digest.AppendAsync(bodies[body]).AsTask()).ToList();
@@ -97,7 +96,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
     [MemberData(nameof(VectorNames))]
     public async Task A_piece_waits_for_others_no_longer_than_a_moment_and_the_next_ones_not_at_all(string width)
     {
-        var time = new ManualTime();
+        var time = new ObservedTimeProvider();
         var batches = Widths[width](time, 1);
         var data = RandomBytes(new Random(Seed), 100_000);
         var digest = Open(batches, 8)[0];
@@ -121,7 +120,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
     [MemberData(nameof(VectorNames))]
     public void Nobody_waits_while_every_body_can_have_a_processor(string width)
     {
-        var batches = Widths[width](new ManualTime(), 4);
+        var batches = Widths[width](new ObservedTimeProvider(), 4);
         var data = RandomBytes(new Random(Seed), 100_000);
         var digests = Open(batches, 4);
         digests.ShouldAllBe(digest => digest.AppendAsync(data).AsTask().IsCompletedSuccessfully);
@@ -132,7 +131,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
     [MemberData(nameof(VectorNames))]
     public async Task A_body_that_is_given_up_is_not_waited_for(string width)
     {
-        var batches = Widths[width](new ManualTime(), 1);
+        var batches = Widths[width](new ObservedTimeProvider(), 1);
         var data = RandomBytes(new Random(Seed), 100_000);
         var digests = Open(batches, 2);
         batches.IsWorthWaiting().ShouldBeTrue();

@@ -29,7 +29,7 @@ public sealed class FreeSpaceGuardTests
     [Fact]
     public void The_disk_is_looked_at_once_a_second()
     {
-        var time = new Clock();
+        var time = new FakeTimeProvider();
         var looks = 0;
         var free = 100L;
         var guard = new FreeSpaceGuard(
@@ -54,7 +54,7 @@ public sealed class FreeSpaceGuardTests
     public void What_was_let_in_since_the_last_look_counts_until_a_look_shows_otherwise()
     {
         var free = 100L;
-        var guard = new FreeSpaceGuard(() => new DiskSpace(free, 1000), () => default, minFree: 20, new Clock());
+        var guard = new FreeSpaceGuard(() => new DiskSpace(free, 1000), () => default, minFree: 20, new FakeTimeProvider());
         guard.CanAddBytes(50).ShouldBeTrue();
         free = 50;
         guard.CanAddBytes(31).ShouldBeFalse();
@@ -66,15 +66,4 @@ public sealed class FreeSpaceGuardTests
     }
 
     private static FreeSpaceGuard Guard(Func<DiskSpace> blobs, Func<DiskSpace> metadata, long? minFree) => new(blobs, metadata, minFree, TimeProvider.System);
-
-    private sealed class Clock : TimeProvider
-    {
-        private long _ticks;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks;
-
-        public void Advance(TimeSpan by) => _ticks += by.Ticks;
-    }
 }

@@ -4,7 +4,6 @@ using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
-using BleepStore.Tests.Observability;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Integrity;
@@ -17,7 +16,7 @@ public sealed class PacingTests
     [Fact]
     public async Task Reading_waits_for_its_rate_and_saves_no_credit_for_long()
     {
-        var time = new ManualTime();
+        var time = new ObservedTimeProvider();
         var pace = new Pace(bytesPerSecond: 1000, time);
         var first = pace.SpendAsync(1500, Token).AsTask();
         first.IsCompleted.ShouldBeFalse();
@@ -36,7 +35,7 @@ public sealed class PacingTests
     [Fact]
     public async Task The_schedule_scrubs_first_within_an_hour_and_then_at_its_interval()
     {
-        var time = new ManualTime();
+        var time = new ObservedTimeProvider();
         var checks = IntegrityParts.Checks(new MemoryMetadataStore(), time);
         using var schedule = new ScrubSchedule(checks, new ScrubOptions { Interval = TimeSpan.FromDays(7), Rate = 0 }, Alone(time), time);
         await schedule.StartAsync(Token);
@@ -66,7 +65,7 @@ public sealed class PacingTests
     [Fact]
     public async Task Without_an_interval_nothing_is_scheduled()
     {
-        var time = new ManualTime();
+        var time = new ObservedTimeProvider();
         var checks = IntegrityParts.Checks(new MemoryMetadataStore(), time);
         using var schedule = new ScrubSchedule(checks, new ScrubOptions { Interval = TimeSpan.Zero, Rate = 0 }, Alone(time), time);
         await schedule.StartAsync(Token);

@@ -7,7 +7,6 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
-using BleepStore.Tests.Auth;
 using BleepStore.Tests.Metadata;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -10,7 +10,6 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
-using BleepStore.Tests.Auth;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Lifecycle;

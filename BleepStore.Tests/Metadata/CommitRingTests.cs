@@ -1,12 +1,11 @@
 using BleepStore.Metadata.Shared;
-using BleepStore.Tests.Observability;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Servers that write at once name each other in turn.</summary>
 public sealed class CommitRingTests
 {
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly CommitRing _ring;
 
     public CommitRingTests() => _ring = new CommitRing(_time);

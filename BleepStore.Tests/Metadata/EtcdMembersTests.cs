@@ -21,22 +21,24 @@ public sealed class EtcdMembersTests
         await using var second = await EtcdServer.StartAsync();
         await NameAsync(first, "first");
         await NameAsync(second, "second");
-        var time = new LaterTime();
+        // gRPC deadlines are absolute, so the fake clock starts at the real time.
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         using var members = new EtcdMembers(new EtcdOptions([first.Endpoint, second.Endpoint]), time);
         (await AskAsync(members)).ShouldBe("first");
 
         first.Send(ProcessSignal.Stop);
         (await Should.ThrowAsync<RowStoreException>(() => AskAsync(members))).Fault.ShouldBe(RowStoreFault.Unavailable);
+        time.SetUtcNow(TimeProvider.System.GetUtcNow());
         for (var i = 0; i < 5; i++)
         {
             (await AskAsync(members)).ShouldBe("second");
-            time.Ahead += TimeSpan.FromMinutes(1);
+            time.Advance(TimeSpan.FromMinutes(1));
         }
 
         first.Send(ProcessSignal.Continue);
         await Patience.UntilAsync(async () =>
         {
-            time.Ahead += TimeSpan.FromMinutes(1);
+            time.Advance(TimeSpan.FromMinutes(1));
             return await AskAsync(members) == "first";
         });
     }
@@ -49,12 +51,4 @@ public sealed class EtcdMembersTests
     }
 
     private static async Task<string> AskAsync(EtcdMembers members) => (await members.RangeAsync(new RangeRequest { Key = Key }, Token)).Kvs.ShouldHaveSingleItem().Value.ToStringUtf8();
-
-    /// <summary>Intervals that are over at will.</summary>
-    private sealed class LaterTime : TimeProvider
-    {
-        public TimeSpan Ahead { get; set; }
-
-        public override long GetTimestamp() => base.GetTimestamp() + (long)(Ahead.TotalSeconds * TimestampFrequency);
-    }
 }

@@ -1,13 +1,12 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
-using BleepStore.Tests.Auth;
 
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Callers wait for a database that fails for a moment, and not for one that is known to be gone.</summary>
 public sealed class RetriesTests
 {
-    private readonly FakeTimeProvider _time = new(DateTimeOffset.UnixEpoch.AddYears(50));
+    private readonly ObservedTimeProvider _time = new(DateTimeOffset.UnixEpoch.AddYears(50));
     private readonly Retries _retries;
     private int _asked;
 
@@ -40,7 +39,17 @@ public sealed class RetriesTests
                 _time.Advance(TimeSpan.FromSeconds(1));
                 return answers ? ValueTask.FromResult(true) : throw new RowStoreException(RowStoreFault.Unavailable, "gone");
             },
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken).AsTask();
+        await Patience.UntilAsync(() =>
+        {
+            // Skip the backoff between attempts.
+            if (_time.WaitingTimers > 0)
+            {
+                _time.Advance(TimeSpan.FromMilliseconds(100));
+            }
+
+            return asking.IsCompleted;
+        });
         if (!answers)
             await Should.ThrowAsync<MetadataUnavailableException>(async () => await asking);
         else

@@ -2,7 +2,6 @@ using System.Text;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Tests.Auth;
 using SQLitePCL;
 
 namespace BleepStore.Tests.Metadata;

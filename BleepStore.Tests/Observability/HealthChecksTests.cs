@@ -9,7 +9,7 @@ namespace BleepStore.Tests.Observability;
 /// <summary>Health is asked seldom and answered soon.</summary>
 public sealed class HealthChecksTests
 {
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private Func<CancellationToken, ValueTask> _metadata = _ => ValueTask.CompletedTask;
     private Func<CancellationToken, ValueTask> _storage = _ => ValueTask.CompletedTask;
     private int _asked;

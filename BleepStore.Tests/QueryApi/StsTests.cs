@@ -1,6 +1,5 @@
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Http;
-using BleepStore.Tests.Observability;
 
 namespace BleepStore.Tests.QueryApi;
 
@@ -280,7 +279,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     [Fact]
     public async Task Credentials_end_at_their_time()
     {
-        var time = new ManualTime();
+        var time = new FakeTimeProvider(new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.Zero));
         await using var server = await TestServer.StartAsync(options => options.Time = time);
         var root = new QueryClient(server) { Time = time };
         var answer = (await root.StsAsync("GetSessionToken", ("DurationSeconds", "900"))).Ok();
