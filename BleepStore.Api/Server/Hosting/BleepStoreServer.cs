@@ -22,7 +22,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>The running process of one store: opened store, listeners and background work. Start it, use its URLs, stop it.</summary>
+/// <summary>A running server: the open store, its listeners and its background services.</summary>
 internal sealed partial class BleepStoreServer : IAsyncDisposable
 {
     private static readonly TimeSpan IdleStopTimeout = TimeSpan.FromSeconds(5);
@@ -47,22 +47,18 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         Services.GetRequiredService<ConsoleAddresses>().Bind(S3Url, AdminUrl);
     }
 
-    /// <summary>Where S3 is served.</summary>
     public Uri S3Url { get; }
 
-    /// <summary>Where the admin API is served; null when it is off.</summary>
+    /// <summary>The admin API URL, or null if the admin API is disabled.</summary>
     public Uri? AdminUrl { get; }
 
-    /// <summary>
-    /// Cancelled when the server stops, also when it does so by itself because something in the background failed for good.
-    /// </summary>
+    /// <summary>Canceled when the server stops, including after a fatal background failure.</summary>
     public CancellationToken Stopping => Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 
-    /// <summary>Everything the process is made of.</summary>
     public IServiceProvider Services => _application.Services;
 
-    /// <summary>Opens the store, binds the listeners and answers; on return the server is ready.</summary>
-    /// <exception cref="ConfigurationException">A key's value turned out to be wrong.</exception>
+    /// <summary>Opens the store and binds the listeners. The server accepts requests once this completes.</summary>
+    /// <exception cref="ConfigurationException">A configuration value is invalid.</exception>
     /// <exception cref="StartException">The store or an address cannot be used.</exception>
     public static async Task<BleepStoreServer> StartAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -109,8 +105,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops in order: not ready for the drain delay, then refusing, then waiting for requests in flight, then closed.</summary>
-    /// <param name="abort">Ends all waiting.</param>
+    /// <summary>Shuts down gracefully: reports not ready for the drain delay, rejects new requests, then waits for in-flight requests.</summary>
+    /// <param name="abort">Skips the remaining grace period.</param>
     public async Task StopAsync(CancellationToken abort)
     {
         if (_isStopped)
@@ -139,7 +135,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             }
         }
 
-        // Whatever is still running had its time; background work ends its current step.
+        // The grace period is over. Wait only for background services to finish their current step.
         using var end = new CancellationTokenSource(drain.InFlight == 0 ? IdleStopTimeout : CutStopTimeout, _time);
         await _application.StopAsync(end.Token);
         Log.Stopped(logger);
@@ -154,7 +150,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
     private static WebApplicationBuilder CreateBuilder(BleepStoreOptions options, HostEnvironmentValues environment, Func<bool> isStarted)
     {
-        // The empty builder reads no files and variables of its own: whatever is configurable is in the options.
+        // The empty builder loads no files or environment variables, so the options are the only source of configuration.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "bleepstore", EnvironmentName = Environments.Production });
         builder.Configuration.AddInMemoryCollection(environment.Variables
             .Where(variable => variable.Key.StartsWith("OTEL_", StringComparison.Ordinal))
@@ -233,7 +229,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
     private static void RaiseThreadPoolMinimum()
     {
-        // Engines and file systems block threads for the length of an fsync; the pool's own growth of one thread a second is too slow for that.
+        // Each fsync blocks a thread, and the pool's default growth of one thread per second cannot keep up.
         const int perProcessor = 8;
         ThreadPool.GetMinThreads(out var workers, out var completionPorts);
         ThreadPool.SetMinThreads(Math.Max(workers, Environment.ProcessorCount * perProcessor), completionPorts);
@@ -273,7 +269,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Leaves signals to the command line: the server is stopped by its owner alone.</summary>
+    /// <summary>Disables the host's signal handling so that only the caller stops the server.</summary>
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -286,31 +282,31 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         [LoggerMessage(
             1301,
             LogLevel.Information,
-            "BleepStore {Version} serves S3 on {S3Url} (admin: {AdminUrl}; data: {Data}; metadata: {Engine}, storage: {Backend})")]
+            "BleepStore {Version} is serving S3 on {S3Url} (admin: {AdminUrl}; data: {Data}; metadata: {Engine}, storage: {Backend})")]
         public static partial void Started(ILogger logger, string version, string s3Url, string adminUrl, string data, string engine, string backend);
 
         [LoggerMessage(
             1302,
             LogLevel.Information,
-            "The well-known default credentials are in use, access key {AccessKey}, secret {SecretKey}: whoever reaches this server can use it")]
+            "Using the well-known default credentials (access key {AccessKey}, secret {SecretKey}). Anyone who can connect has full access")]
         public static partial void DefaultCredentials(ILogger logger, string accessKey, string secretKey);
 
         [LoggerMessage(
             1306,
             LogLevel.Warning,
-            "Only one of metadata and bytes outlives the process: objects are lost with it, and what remains is not removed")]
+            "Either the metadata engine or the storage backend is in-memory. Objects will be lost on exit, and the persistent data will not be cleaned up")]
         public static partial void HalfDurable(ILogger logger);
 
         [LoggerMessage(
             1307,
             LogLevel.Warning,
-            "{Path} lies on a network file system ({Kind}), where a crash or a second server can damage the store: keep it on a local disk")]
+            "{Path} is on a network file system ({Kind}), where a crash or a second server can corrupt the store. Use a local disk")]
         public static partial void OnNetwork(ILogger logger, string path, string kind);
 
         [LoggerMessage(1303, LogLevel.Information, "Stopping: {InFlight} requests are in flight")]
         public static partial void Stopping(ILogger logger, int inFlight);
 
-        [LoggerMessage(1304, LogLevel.Warning, "Stopping without waiting longer: {InFlight} requests are cut off")]
+        [LoggerMessage(1304, LogLevel.Warning, "Shutdown grace period ended; aborting {InFlight} requests")]
         public static partial void Cut(ILogger logger, int inFlight);
 
         [LoggerMessage(1305, LogLevel.Information, "Stopped")]

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Watches the files of the certificate and tells what becomes of them. It reads them anew: no notice tells of every way to replace a file.</summary>
+/// <summary>Reloads the TLS certificate when its files change. Polls, because file notifications miss some ways of replacing a file.</summary>
 internal sealed partial class CertificateRenewal(TlsCertificates certificates, TimeProvider time, ILogger<CertificateRenewal> logger) : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
@@ -10,7 +10,7 @@ internal sealed partial class CertificateRenewal(TlsCertificates certificates, T
 
     private bool _isEndTold;
 
-    /// <summary>One look.</summary>
+    /// <summary>Reloads the certificate if it changed, and warns once if it expires soon.</summary>
     public void Look()
     {
         if (certificates.Renew(out var fault))
@@ -44,13 +44,13 @@ internal sealed partial class CertificateRenewal(TlsCertificates certificates, T
 
     private static partial class Log
     {
-        [LoggerMessage(1330, LogLevel.Information, "New connections get the renewed certificate of {Subject}, valid until {End}")]
+        [LoggerMessage(1330, LogLevel.Information, "Loaded the renewed certificate for {Subject}, valid until {End}")]
         public static partial void Renewed(ILogger logger, string subject, string end);
 
-        [LoggerMessage(1331, LogLevel.Error, "The certificate or its key was changed and cannot be used, so the one before stays: {Reason}")]
+        [LoggerMessage(1331, LogLevel.Error, "Failed to reload the TLS certificate or key; keeping the previous certificate: {Reason}")]
         public static partial void Unusable(ILogger logger, string reason);
 
-        [LoggerMessage(1332, LogLevel.Warning, "The certificate of {Subject} is valid until {End}: renew it")]
+        [LoggerMessage(1332, LogLevel.Warning, "The certificate for {Subject} expires at {End}; renew it")]
         public static partial void Ends(ILogger logger, string subject, string end);
     }
 }

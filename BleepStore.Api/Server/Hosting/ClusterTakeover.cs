@@ -17,8 +17,8 @@ using BlobWriter = BleepStore.Api.Rules.Content.BlobWriter;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Makes the store that a machine has served alone that of its cluster, in which it is the only machine yet: its rows go to the cluster's metadata, its packed blobs
-/// get files of their own, as all machines have them. Until the old database has another name, an interrupted takeover begins anew.
+/// Converts a standalone store into a one-node cluster: copies its rows to the cluster metadata and moves packed blobs into individual files. A
+/// conversion that is interrupted before the old database is renamed restarts from the beginning.
 /// </summary>
 internal sealed class ClusterTakeover : IAsyncDisposable
 {
@@ -38,11 +38,11 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         _store = new SqliteMetadataStore(new SqliteMetadataOptions { Path = Path.GetDirectoryName(database)!, FileName = Path.GetFileName(database) });
     }
 
-    /// <summary>The store's id, which it keeps.</summary>
+    /// <summary>The store ID, which the cluster inherits.</summary>
     public string StoreId => _store.StoreId;
 
-    /// <summary>Begins, before this machine takes part; null where this machine has no store of its own.</summary>
-    /// <exception cref="StartException">It cannot become that of the cluster.</exception>
+    /// <summary>Starts the conversion. Call before the node joins. Returns null if there is no standalone store to convert.</summary>
+    /// <exception cref="StartException">The cluster has other peers.</exception>
     public static ClusterTakeover? Begin(ClusterSettings cluster, MetadataOptions options)
     {
         var (database, mark) = (Path.GetFullPath(options.SqlitePath), Path.Join(cluster.Directory, "taking-over"));
@@ -59,7 +59,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         var etcd = Path.Join(cluster.Directory, "etcd");
         if ((Directory.Exists(etcd) || !ClusterNode.IsNew(cluster)) && !File.Exists(mark))
         {
-            // The cluster has its store already, and this one was left behind.
+            // The cluster already has a store, so this database is a leftover.
             return null;
         }
 
@@ -67,7 +67,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"This machine has a store of its own: {database}. To make it that of the cluster, name this machine alone in cluster.peers, start, and add the others then. To leave it behind, move it away.");
+                $"This node has a standalone store at {database}. To convert it, list only this node in cluster.peers, start it, then add the other nodes. To join without it, move the database elsewhere.");
         }
 
         Directory.CreateDirectory(cluster.Directory);
@@ -85,10 +85,10 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         return new ClusterTakeover(database, mark);
     }
 
-    /// <summary>Brings all rows, and the boots that may have left blobs without one.</summary>
-    /// <param name="metadata">The cluster's.</param>
-    /// <param name="options">Say where the root key of before is.</param>
-    /// <param name="environment">Has that of the cluster.</param>
+    /// <summary>Copies all rows, and the boot records needed to find orphaned blobs.</summary>
+    /// <param name="metadata">The cluster metadata store.</param>
+    /// <param name="options">Locates the standalone store's root key.</param>
+    /// <param name="environment">Provides the cluster's root key.</param>
     public async Task CopyRowsAsync(IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var wrapped = await _store.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
@@ -107,7 +107,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives packed blobs files of their own.</summary>
+    /// <summary>Copies each packed blob to its own file.</summary>
     public async Task UnpackAsync(IMetadataStore metadata, LocalObjectStorage storage, CancellationToken cancellationToken)
     {
         var owned = new OwnedPieces(metadata);
@@ -128,7 +128,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
                 var blob = packed[index];
                 if (await storage.FindLengthAsync(blob.Id, token) is null)
                 {
-                    await using var content = await storage.OpenAsync(blob, 0, blob.Length, token) ?? throw new BlobCorruptException(blob.Id, "it is absent", isAbsent: true);
+                    await using var content = await storage.OpenAsync(blob, 0, blob.Length, token) ?? throw new BlobCorruptException(blob.Id, "the blob is missing", isAbsent: true);
                     await storage.WriteAsync(new BlobAddress("", "", blob.Id), content, blob.Length, token);
                 }
 
@@ -142,7 +142,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives the old database another name, and takes the room of packs back.</summary>
+    /// <summary>Renames the old database and frees the space used by packs.</summary>
     public async Task FinishAsync(LocalObjectStorage storage, CancellationToken cancellationToken)
     {
         await DisposeAsync();

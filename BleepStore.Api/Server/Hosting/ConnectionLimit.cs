@@ -2,13 +2,13 @@ using Microsoft.AspNetCore.Connections;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Bounds the connections of all endpoints that share it. The web server's own limit counts for each endpoint anew.</summary>
-/// <param name="most">How many may be open at once; one more is closed as soon as it is accepted.</param>
+/// <summary>Limits the total number of connections across endpoints. Kestrel's own limit applies per endpoint.</summary>
+/// <param name="most">The maximum number of open connections. Excess connections are closed immediately.</param>
 internal sealed class ConnectionLimit(long most)
 {
     private long _open;
 
-    /// <summary>The first step of a connection: whatever comes after it, as encryption, is spent on admitted ones alone.</summary>
+    /// <summary>Connection middleware. Register it first so that rejected connections never cost a TLS handshake.</summary>
     public ConnectionDelegate Enforce(ConnectionDelegate next) => async connection =>
     {
         try

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Console;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Log lines on a stream, gathered for a moment and written together: a write and a woken thread for each line would cost as much as the
-/// request it tells of. Nothing is dropped: who logs faster than the reader reads waits. What is worse than information is written at once.
+/// Writes log lines in batches, because a write and a thread wake-up per line would cost as much as the request being logged. Callers block when the
+/// buffer is full, so no line is dropped. Warnings and errors are flushed immediately.
 /// </summary>
 [ProviderAlias("Console")]
 internal sealed class ConsoleLines : ILoggerProvider, ISupportExternalScope
@@ -32,7 +32,7 @@ internal sealed class ConsoleLines : ILoggerProvider, ISupportExternalScope
     private bool _isUrgent;
     private bool _isDisposed;
 
-    /// <summary>Writes to <paramref name="output"/>, which stays the caller's.</summary>
+    /// <summary>The caller retains ownership of <paramref name="output"/>.</summary>
     public ConsoleLines(ConsoleFormatter formatter, Stream output)
     {
         _formatter = formatter;
@@ -45,10 +45,7 @@ internal sealed class ConsoleLines : ILoggerProvider, ISupportExternalScope
 
     public void SetScopeProvider(IExternalScopeProvider scopeProvider) => _scopes = scopeProvider;
 
-    /// <summary>
-    /// Writes what was gathered, unless nobody reads: a reader that stands still must not keep the process from ending. Lines that come later
-    /// are lost with the process.
-    /// </summary>
+    /// <summary>Flushes pending lines, with a timeout so that a stalled reader cannot block process exit. Lines logged afterward are lost.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -99,14 +96,14 @@ internal sealed class ConsoleLines : ILoggerProvider, ISupportExternalScope
             }
             catch (IOException)
             {
-                // Nobody reads the log any more; the store goes on.
+                // A closed log stream must not stop the server.
             }
 
             batch.ResetWrittenCount();
         }
     }
 
-    /// <summary>Waits for lines and gives others the time to join them; null at the end.</summary>
+    /// <summary>Waits for a line, then briefly for more. Returns null once disposed and drained.</summary>
     private ArrayBufferWriter<byte>? TakeBatch()
     {
         lock (_lock)

@@ -3,32 +3,32 @@ using System.Globalization;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// How many connections the limit of open files allows. A process without a free descriptor cannot even wait: the runtime aborts, and accepting
-/// spins; so connections end where files, directories and the database still have theirs.
+/// Derives a connection limit from the open file limit, reserving descriptors for storage and the database. Running out of descriptors aborts the
+/// runtime or makes the accept loop spin.
 /// </summary>
 internal static class DescriptorLimit
 {
-    /// <summary>Connections of the admin API, which stay possible whatever S3 has open.</summary>
+    /// <summary>Connections reserved for the admin API regardless of S3 load.</summary>
     public const int AdminConnections = 32;
 
-    /// <summary>Requests that one HTTP/2 connection may have under way.</summary>
+    /// <summary>The maximum number of concurrent requests per HTTP/2 connection.</summary>
     public const int StreamsPerConnection = 16;
 
-    /// <summary>The runtime's own, the 256 directories of blobs, the database's; and a socket and a reader of the database for each admin connection.</summary>
+    /// <summary>Descriptors for the runtime, the 256 blob directories and the database, plus a socket and a database reader per admin connection.</summary>
     private const long Reserved = 576 + (2 * AdminConnections);
 
-    /// <summary>The blob that is read or written, and a reader of the database at worst.</summary>
+    /// <summary>The worst case: one blob file and one database reader.</summary>
     private const long PerRequest = 3;
 
     private const long FewestConnections = 16;
 
-    /// <summary>The bound for S3's connections of this process; null where the system tells no limit.</summary>
-    /// <param name="requestsEach">Requests that a connection may have under way.</param>
+    /// <summary>Returns the S3 connection limit, or null if the open file limit is unknown.</summary>
+    /// <param name="requestsEach">The maximum number of concurrent requests per connection.</param>
     public static long? Connections(int requestsEach)
     {
         try
         {
-            // The runtime has raised its limit to the hard one by now.
+            // The runtime has already raised the soft limit to the hard limit.
             return OperatingSystem.IsLinux() ? ConnectionsOf(File.ReadAllText("/proc/self/limits"), requestsEach) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -37,7 +37,7 @@ internal static class DescriptorLimit
         }
     }
 
-    /// <summary>The bound by the text of <c>/proc/self/limits</c>.</summary>
+    /// <summary>Computes the connection limit from the contents of <c>/proc/self/limits</c>.</summary>
     public static long? ConnectionsOf(string limits, int requestsEach)
     {
         const string name = "Max open files";

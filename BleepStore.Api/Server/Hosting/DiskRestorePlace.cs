@@ -11,12 +11,12 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// A place on disks of this machine. The metadata gets its name last, so that a server finds a whole store there or is refused; what an interrupted restore
-/// left is removed by the next one.
+/// A restore target on local disks. The database is renamed into place last, so a server never opens a partial store. The next restore cleans up
+/// after an interrupted one.
 /// </summary>
 internal sealed class DiskRestorePlace : RestorePlace
 {
-    /// <summary>What the metadata is called until all is restored.</summary>
+    /// <summary>The database file's suffix while the restore is in progress.</summary>
     public const string UnfinishedSuffix = ".restoring";
 
     private const string LockFile = "store.lock";
@@ -26,7 +26,7 @@ internal sealed class DiskRestorePlace : RestorePlace
     private DiskRestorePlace(string database, IMetadataStore metadata, IObjectStorage storage)
         : base(metadata, storage) => _database = database;
 
-    /// <summary>Takes the place, which has to be empty but for an interrupted restore.</summary>
+    /// <summary>Locks the target, which must be empty or contain only an interrupted restore.</summary>
     public static async Task<RestorePlace> TakeAsync(BleepStoreOptions options, string storeId, uint highestBoot, CancellationToken cancellationToken)
     {
         var database = Path.GetFullPath(options.Metadata.SqlitePath);
@@ -35,7 +35,7 @@ internal sealed class DiskRestorePlace : RestorePlace
         return await OpenPartsAsync(options, database, root, storeId, highestBoot, cancellationToken);
     }
 
-    /// <summary>Makes it durable, and gives it its name.</summary>
+    /// <summary>Flushes the store and renames the database into place.</summary>
     public override async Task FinishAsync()
     {
         await DisposeAsync();
@@ -44,7 +44,7 @@ internal sealed class DiskRestorePlace : RestorePlace
         directory.Sync();
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The parts belong to the place, or are disposed by the catch.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the restore target, or disposed in the catch block.")]
     private static async Task<DiskRestorePlace> OpenPartsAsync(
         BleepStoreOptions options, string database, string rootPath, string storeId, uint highestBoot, CancellationToken cancellationToken)
     {
@@ -74,14 +74,14 @@ internal sealed class DiskRestorePlace : RestorePlace
     {
         if (File.Exists(database))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"There is a store already: {database}. A store is restored into an empty place: name another one, or move this one away.");
+            throw new StartException(ExitCodes.StoreUnavailable, $"A store already exists at {database}. Restore to an empty location, or move the existing store.");
         }
 
         var isUnfinished = File.Exists(database + UnfinishedSuffix);
         var entries = Directory.Exists(root) ? Directory.GetFileSystemEntries(root) : [];
         if (!entries.All(entry => IsEmptyPart(entry) || (isUnfinished && IsOfStorage(entry))))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"{root} is not empty. A store is restored into an empty place: name another one, or move away what is there.");
+            throw new StartException(ExitCodes.StoreUnavailable, $"{root} is not empty. Restore to an empty directory, or move its contents.");
         }
 
         if (isUnfinished)
@@ -90,7 +90,7 @@ internal sealed class DiskRestorePlace : RestorePlace
         }
     }
 
-    // Whoever restores there now holds the lock of the root before it makes a database.
+    // A concurrent restore locks the storage root before creating its database, so taking the lock rules one out.
     private static void Clear(string database, string root)
     {
         Directory.CreateDirectory(root);
@@ -108,14 +108,14 @@ internal sealed class DiskRestorePlace : RestorePlace
             }
         }
 
-        // The database last: as long as it is there, what else is there is known to be a restore's.
+        // Delete the database last: it is the proof that the other files belong to an interrupted restore.
         foreach (var suffix in new[] { "-shm", "-wal", "" })
         {
             File.Delete(database + UnfinishedSuffix + suffix);
         }
     }
 
-    // What a disk has from the start, and what a restore makes before its database.
+    // Entries found on a new file system, or created by a restore before its database.
     private static bool IsEmptyPart(string path)
         => Path.GetFileName(path) is "lost+found" or LockFile
             || (Path.GetFileName(path) is "packs" or ".tmp" or ".multipart" && !Directory.EnumerateFileSystemEntries(path).Any());

@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Where the process stands between start and stop: ready; then, after SIGTERM, not ready but serving; then refusing new requests while those
-/// in flight end. Thread safe.
+/// Tracks graceful shutdown. After SIGTERM the server first reports not ready while still serving, then rejects new requests until in-flight requests
+/// finish. Thread-safe.
 /// </summary>
 internal sealed class DrainState
 {
@@ -11,33 +11,33 @@ internal sealed class DrainState
     private volatile bool _isDraining;
     private int _inFlight;
 
-    /// <summary>True while new work may be sent here: what <c>/readyz</c> says.</summary>
+    /// <summary>True from the end of startup until shutdown begins.</summary>
     public bool IsReady => _isReady;
 
-    /// <summary>True when new requests are refused.</summary>
+    /// <summary>True when new requests are rejected.</summary>
     public bool IsDraining => _isDraining;
 
-    /// <summary>Requests that were let in and have not ended.</summary>
+    /// <summary>The number of requests in progress.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
 
     /// <summary>The store is open and the listeners are bound.</summary>
     public void BecomeReady() => _isReady = true;
 
-    /// <summary>Asks for no new work, and still does what comes.</summary>
+    /// <summary>Reports not ready but keeps accepting requests.</summary>
     public void BecomeUnready() => _isReady = false;
 
-    /// <summary>Refuses new requests from now on; the task completes when none is in flight any more.</summary>
+    /// <summary>Starts rejecting new requests. The task completes when all in-flight requests have finished.</summary>
     public Task RefuseNewAsync()
     {
         _isReady = false;
         _isDraining = true;
-        // The order matters: whoever enters after this line sees the flag, whoever entered before is counted.
+        // The barrier guarantees that every request either sees the flag or is already counted.
         Interlocked.MemoryBarrier();
         SignalIfIdle();
         return _idle.Task;
     }
 
-    /// <summary>Lets a request in; false when it must be refused. Each true needs a <see cref="Leave"/>.</summary>
+    /// <summary>Admits a request unless the server is draining. Pair each successful call with <see cref="Leave"/>.</summary>
     public bool TryEnter()
     {
         Interlocked.Increment(ref _inFlight);

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Primitives;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// What proxies wrote of a request, each at the right end of what it found: <c>X-Forwarded-For</c>, <c>-Proto</c>, <c>-Host</c> and <c>-Port</c>, or
-/// <c>Forwarded</c> (RFC 7239) where none of them is there. Never both: a proxy that writes one kind passes on whatever a client sent of the other.
+/// The parsed <c>X-Forwarded-For</c>, <c>-Proto</c>, <c>-Host</c> and <c>-Port</c> headers or, if all are absent, <c>Forwarded</c> (RFC 7239). The
+/// two formats are never combined, because a proxy that writes one passes client-supplied values of the other through.
 /// </summary>
 internal sealed class ForwardedChain
 {
@@ -21,10 +21,10 @@ internal sealed class ForwardedChain
         (_protocols, _hosts, _ports) = (protocols, hosts, ports);
     }
 
-    /// <summary>Who sent the request to each proxy, the nearest proxy's word last.</summary>
+    /// <summary>The remote address seen by each proxy. The nearest proxy's entry is last.</summary>
     public string[] Addresses { get; }
 
-    /// <summary>Null when the request has no such header.</summary>
+    /// <summary>Returns null if the request has no forwarding headers.</summary>
     public static ForwardedChain? Read(IHeaderDictionary headers)
     {
         var (addresses, protocols) = (headers["X-Forwarded-For"], headers["X-Forwarded-Proto"]);
@@ -38,7 +38,7 @@ internal sealed class ForwardedChain
         return forwarded.Count == 0 ? null : OfElements(SplitOutsideQuotes(forwarded.ToString(), ','));
     }
 
-    /// <summary><c>http</c> or <c>https</c>, as the client spoke to the proxy that many steps away; null when nobody says.</summary>
+    /// <summary>Returns <c>http</c> or <c>https</c> for the given hop, or null if unknown.</summary>
     public string? Scheme(int steps) => At(_protocols, steps)?.ToLowerInvariant() switch
     {
         "https" or "wss" => "https",
@@ -46,14 +46,14 @@ internal sealed class ForwardedChain
         _ => null,
     };
 
-    /// <summary>The host that the client asked; null when nobody says, or no host.</summary>
+    /// <summary>Returns the requested host, or null if it is missing or invalid.</summary>
     public string? Host(int steps) => At(_hosts, steps) is { } host && IsHost(host) ? host : null;
 
-    /// <summary>The port that the client asked; null when nobody says.</summary>
+    /// <summary>Returns the requested port, or null if it is missing or invalid.</summary>
     public int? Port(int steps)
         => int.TryParse(At(_ports, steps), System.Globalization.NumberStyles.None, null, out var port) && port is > 0 and <= IPEndPoint.MaxPort ? port : null;
 
-    /// <summary>Reads <c>192.0.2.7</c>, <c>192.0.2.7:4711</c>, <c>2001:db8::7</c>, <c>[2001:db8::7]:4711</c>; false for <c>unknown</c> and hidden names.</summary>
+    /// <summary>Parses an IPv4 or IPv6 address with an optional port. Returns false for <c>unknown</c> and obfuscated identifiers.</summary>
     public static bool TryParseAddress(string text, out IPAddress? address)
     {
         address = null;
@@ -65,7 +65,7 @@ internal sealed class ForwardedChain
         return host.AsSpan().ContainsAny('.', ':') && IPAddress.TryParse(host, out address);
     }
 
-    // A proxy that overwrites instead of adding leaves fewer words than there are steps: the oldest one is then about the client.
+    // A proxy that overwrites the header leaves fewer entries than hops. The first entry then describes the client.
     private static string? At(string[] words, int steps) => words.Length == 0 ? null : words[^Math.Min(steps, words.Length)];
 
     private static string[] Split(StringValues values)

@@ -7,8 +7,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// The one place that decides who asks, over what and for which host. What a trusted proxy says of the client takes the place of the connection's own
-/// facts in the <see cref="HttpContext"/>, where everybody reads them; what others say is not heard.
+/// Applies the client address, scheme and host reported by trusted proxies to the <see cref="HttpContext"/>. Forwarding headers from other sources
+/// are ignored.
 /// </summary>
 internal sealed partial class ForwardedRequests(BleepStoreOptions options, ILogger<ForwardedRequests> logger)
 {
@@ -32,13 +32,11 @@ internal sealed partial class ForwardedRequests(BleepStoreOptions options, ILogg
         return false;
     }
 
-    /// <summary>The networks that a configuration names.</summary>
     public static ImmutableArray<IPNetwork> Networks(ImmutableArray<string> texts)
         => [.. texts.Select(text => NetworkAddress.TryParse(text, out var network) ? network : throw new ConfigurationException($"server.trusted_proxies = {text}"))];
 
-    /// <summary>Puts the client's facts in the place of its proxy's.</summary>
-    /// <param name="context">The request.</param>
-    /// <param name="isFromProxy">Whether it came over a connection of a trusted proxy.</param>
+    /// <summary>Replaces the proxy's connection details with the client's.</summary>
+    /// <param name="isFromProxy">Whether the connection is from a trusted proxy.</param>
     public void Resolve(HttpContext context, bool isFromProxy)
     {
         if (!isFromProxy)
@@ -53,7 +51,7 @@ internal sealed partial class ForwardedRequests(BleepStoreOptions options, ILogg
 
     private void Resolve(HttpContext context, ForwardedChain chain)
     {
-        // From the right: each address was written by the proxy to its right, so it is true as long as that one is trusted.
+        // Walk from right to left. An address is reliable only if the proxy that appended it is trusted.
         var address = context.Connection.RemoteIpAddress;
         var steps = 0;
         while (steps < chain.Addresses.Length && address is not null && Contains(_proxies, address))
@@ -74,7 +72,7 @@ internal sealed partial class ForwardedRequests(BleepStoreOptions options, ILogg
         context.Features.Set(new ForwardedFeature(OtherHosts(host, received, forwarded, port)));
     }
 
-    // A proxy may pass on the host without the port that the client signed, or put its own name in its place.
+    // A proxy may strip the port from the signed host, or substitute its own host name.
     private static ImmutableArray<string> OtherHosts(string host, string received, string? forwarded, int? port)
     {
         string?[] forms = [forwarded, received, forwarded is null ? null : WithPort(forwarded, port), WithPort(received, port)];
@@ -87,7 +85,7 @@ internal sealed partial class ForwardedRequests(BleepStoreOptions options, ILogg
     private static string WithPort(string host, int? port)
         => port is null || host.LastIndexOf(':') > host.LastIndexOf(']') ? host : string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
 
-    // Whoever forgot the setting sees all clients as one, over plain HTTP; whoever has no proxy may meet clients that make headers up.
+    // The header suggests a missing server.trusted_proxies setting, but any client can forge it, so warn only once.
     private void TellOnce(HttpContext context)
     {
         if (!_hasTold && context.Request.Headers.ContainsKey("X-Forwarded-For"))
@@ -102,7 +100,7 @@ internal sealed partial class ForwardedRequests(BleepStoreOptions options, ILogg
         [LoggerMessage(
             1310,
             LogLevel.Warning,
-            "X-Forwarded-For from {Remote} does not count: if that is your proxy, name it in server.trusted_proxies (this is said once)")]
+            "Ignoring X-Forwarded-For from untrusted address {Remote}. If this is your proxy, add it to server.trusted_proxies (logged once)")]
         public static partial void NotTrusted(ILogger logger, string remote);
     }
 }

@@ -6,20 +6,20 @@ using BleepStore.Api.Pipeline;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Reads the bytes of a request's head into text, and never refuses any: the web server would answer a refusal without a word, and over HTTP/2 end the
-/// connection with everybody's requests on it.
+/// Decodes request headers without ever failing. On a decoding error Kestrel would send an empty response or, with HTTP/2, close the connection and
+/// abort all its requests.
 /// </summary>
 internal sealed unsafe class HeaderEncoding : Encoding
 {
-    /// <summary>For values of headers: UTF-8, or ISO 8859-1 where the bytes are none. NUL, CR and LF become spaces, as RFC 9110 (5.5) allows.</summary>
+    /// <summary>Decodes header values as UTF-8, falling back to ISO 8859-1. NUL, CR and LF become spaces (RFC 9110, section 5.5).</summary>
     public static readonly HeaderEncoding Values = new(ReadValue, Ascii(from: ' '));
 
-    /// <summary>For the path of HTTP/2: what may not stand in a URL is percent-encoded, see <see cref="RequestTarget"/>.</summary>
+    /// <summary>Decodes the HTTP/2 path, percent-encoding invalid URL characters. See <see cref="RequestTarget"/>.</summary>
     public static readonly HeaderEncoding Targets = new(RequestTarget.Repair, Ascii(from: '!', except: '%'));
 
     /// <summary>
-    /// For Content-Length. What is no length becomes <see cref="S3RequestParser.NoLength"/>, and the pipeline refuses that one request: the web server
-    /// would end an HTTP/2 connection over it.
+    /// Decodes Content-Length. An invalid value becomes <see cref="S3RequestParser.NoLength"/> so that the pipeline rejects only that request.
+    /// Kestrel would close the whole HTTP/2 connection.
     /// </summary>
     public static readonly HeaderEncoding Lengths = new(ReadLength, SearchValues.Create(ReadOnlySpan<byte>.Empty));
 
@@ -61,7 +61,7 @@ internal sealed unsafe class HeaderEncoding : Encoding
     private static string ReadLength(ReadOnlySpan<byte> bytes)
         => (long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var length) ? length : S3RequestParser.NoLength).ToString(CultureInfo.InvariantCulture);
 
-    // Bytes that stand for themselves, whatever comes beside them.
+    // Bytes that always decode to themselves.
     private static SearchValues<byte> Ascii(char from, char except = '\0')
         => SearchValues.Create([.. Enumerable.Range(from, '~' - from + 1).Where(b => b != except).Select(b => (byte)b)]);
 

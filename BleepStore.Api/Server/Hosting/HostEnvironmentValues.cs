@@ -5,7 +5,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>What the server takes from its surroundings, so that tests can give it others.</summary>
+/// <summary>The server's process-level dependencies, which tests can replace.</summary>
 internal sealed record HostEnvironmentValues
 {
     /// <summary>Environment variables by name.</summary>
@@ -15,19 +15,19 @@ internal sealed record HostEnvironmentValues
 
     public ICrashPoints CrashPoints { get; init; } = NoCrashPoints.Instance;
 
-    /// <summary>Where a person reads what the start tells; null where only the log is read.</summary>
+    /// <summary>The interactive terminal for the startup banner, or null to use the log.</summary>
     public TextWriter? Terminal { get; init; }
 
-    /// <summary>False for a guest in somebody else's process, whose memory is not the server's to tidy.</summary>
+    /// <summary>False when embedded in another application, where the server must not trim process memory.</summary>
     public bool OwnsProcess { get; init; } = true;
 
-    /// <summary>Replaces or adds registrations after all others; null for none.</summary>
+    /// <summary>An optional callback that runs last to add or replace services.</summary>
     public Action<IServiceCollection>? ConfigureServices { get; init; }
 
-    /// <summary>Replaces the console as the place that log lines go to; null for the console.</summary>
+    /// <summary>An optional callback that replaces console logging.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
-    /// <summary>The same, with the root key that all machines of a cluster make of its secret, unless they were given one.</summary>
+    /// <summary>In a cluster without an explicit root key, returns a copy with the root key derived from the cluster secret.</summary>
     public HostEnvironmentValues WithRootKeyOf(BleepStoreOptions options)
         => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(RootKeyFile.EnvironmentVariable)
             ? this

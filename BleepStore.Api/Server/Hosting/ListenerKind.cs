@@ -2,15 +2,15 @@ using BleepStore.Api.Server.Hosting.Http1;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>What a connection may ask for, by the listener it came in on.</summary>
+/// <summary>Identifies the API that a listener serves.</summary>
 internal enum ListenerKind
 {
     S3,
     Admin,
 }
 
-/// <summary>What is known of a connection: set on each, found by every request on it.</summary>
-/// <param name="kind">The listener it came in on.</param>
+/// <summary>Per-connection state, available to every request on the connection.</summary>
+/// <param name="kind">The listener that accepted the connection.</param>
 /// <param name="isFromProxy">True when a trusted proxy is at the other end.</param>
 internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
 {
@@ -18,12 +18,12 @@ internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
 
     public bool IsFromProxy => isFromProxy;
 
-    /// <summary>True while the pipeline has a request of an HTTP/1.1 connection: what is read is its body.</summary>
+    /// <summary>True while the pipeline is handling an HTTP/1.1 request, so reads return body data.</summary>
     public bool IsServing { get; set; }
 
     /// <summary>True when the next bytes of an HTTP/1.1 connection begin a request.</summary>
     public bool IsAtRequestLine { get; set; } = true;
 
-    /// <summary>Set when the request on the connection stands for one that the web server refused.</summary>
+    /// <summary>Set when the current request is a placeholder for one that Kestrel rejected.</summary>
     public Refusal? Refusal { get; set; }
 }

@@ -14,8 +14,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>Sets up the server's sockets, encryption and limits from the configuration.</summary>
-/// <param name="options">The configuration.</param>
-/// <param name="certificates">What connections are encrypted with; null for plain HTTP.</param>
+/// <param name="certificates">The TLS certificates, or null for plain HTTP.</param>
 internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? certificates)
 {
     private readonly List<(IPEndPoint Asked, string Key, ListenerKind Kind)> _listeners = [];
@@ -32,7 +31,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         }
     }
 
-    /// <summary>Bounds what is read ahead, and binds sockets itself, so that a refusal names the key at fault.</summary>
+    /// <summary>Limits read-ahead and takes over socket binding so that errors can name the relevant setting.</summary>
     public void Configure(SocketTransportOptions transport)
     {
         transport.MaxReadBufferSize = S3Kestrel.ReadAheadBytes;
@@ -50,20 +49,20 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
             var key = _listeners.Find(listener => listener.Asked.Equals(endPoint)).Key ?? "server.port";
             var reason = e.SocketErrorCode switch
             {
-                SocketError.AddressAlreadyInUse => "is taken by another process",
-                SocketError.AccessDenied => "may not be listened on by this user",
-                SocketError.AddressNotAvailable => "is no address of this machine",
-                _ => $"cannot be listened on: {e.Message}",
+                SocketError.AddressAlreadyInUse => "is already in use",
+                SocketError.AccessDenied => "requires privileges that this user does not have",
+                SocketError.AddressNotAvailable => "is not a local address",
+                _ => $"cannot be bound: {e.Message}",
             };
             var port = ((IPEndPoint)endPoint).Port.ToString(CultureInfo.InvariantCulture);
             throw new StartException(ExitCodes.AddressUnavailable, $"{key} = {port}: {endPoint} {reason}; set {key} to another value.", e);
         }
     }
 
-    /// <summary>Where a listener can be reached, once it is bound: the first address of its kind.</summary>
+    /// <summary>Returns the URL of the first bound listener of the given kind.</summary>
     public Uri? UrlOf(ListenerKind kind, IEnumerable<string> bound)
     {
-        // Addresses are reported in the order in which they were asked for.
+        // Kestrel reports addresses in the order they were configured.
         foreach (var (listener, address) in _listeners.Zip(bound))
         {
             if (listener.Kind == kind)
@@ -91,7 +90,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     {
         var addresses = Resolve(hostKey, host);
         var limit = new ConnectionLimit(mostConnections);
-        // Two addresses cannot share "any free port".
+        // With port 0, each address would get a different port, so bind only the first.
         foreach (var address in port == 0 ? addresses.Take(1) : addresses)
         {
             var endPoint = new IPEndPoint(address, port);
@@ -136,7 +135,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException or IOException)
         {
-            // Nobody is there, or nobody says anything.
+            // The client disconnected or sent nothing.
             connection.Abort();
             return;
         }
@@ -147,7 +146,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     private static bool IsHttp2(ConnectionContext connection)
         => connection.Features.Get<ITlsApplicationProtocolFeature>()?.ApplicationProtocol.Span.SequenceEqual("h2"u8) == true;
 
-    // A socket for both families shows IPv4 clients as IPv6.
+    // A dual-stack socket reports IPv4 clients as IPv4-mapped IPv6 addresses.
     private static IPAddress? ToPlain(ConnectionContext connection)
     {
         if (connection.RemoteEndPoint is not IPEndPoint remote)
@@ -172,7 +171,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         }
         catch (SocketException e)
         {
-            throw new ConfigurationException($"{key} = {host}: must be an IP address, localhost, * or a name of this machine ({e.Message}).");
+            throw new ConfigurationException($"{key} = {host}: must be an IP address, localhost, * or a local host name ({e.Message}).");
         }
     }
 }

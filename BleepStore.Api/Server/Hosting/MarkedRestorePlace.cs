@@ -7,7 +7,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>A place of any engine and backend. The metadata says that a restore goes on: by a boot of a node that there is not, which ends with it.</summary>
+/// <summary>A restore target for any engine and backend. An unswept boot record with a reserved node ID marks the restore as in progress.</summary>
 internal sealed class MarkedRestorePlace : RestorePlace
 {
     private const uint Restoring = uint.MaxValue;
@@ -17,19 +17,19 @@ internal sealed class MarkedRestorePlace : RestorePlace
     private MarkedRestorePlace(IMetadataStore metadata, IObjectStorage storage, uint mark)
         : base(metadata, storage) => _mark = mark;
 
-    /// <summary>Takes the place, which has to be empty.</summary>
-    [SuppressMessage("Reliability", "CA2000", Justification = "The parts belong to the place, or are disposed by the catch.")]
+    /// <summary>Claims the target, which must be empty.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the restore target, or disposed in the catch block.")]
     public static async Task<RestorePlace> TakeAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)
     {
         if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
         {
-            throw new StartException(ExitCodes.Usage, "What is kept in memory is gone with its process: name an engine and a backend that last.");
+            throw new StartException(ExitCodes.Usage, "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend.");
         }
 
         if (options.Cluster is not null)
         {
-            throw new StartException(ExitCodes.Usage, "A store is not restored into a cluster: restore it on one machine, and copy its buckets with bleepstore import.");
+            throw new StartException(ExitCodes.Usage, "Cannot restore directly into a cluster. Restore to a standalone server, then copy its buckets with bleepstore import.");
         }
 
         var metadata = await MetadataPlace.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
@@ -40,13 +40,13 @@ internal sealed class MarkedRestorePlace : RestorePlace
             if (metadata.StoreId != storeId || !(await metadata.ListBootsAsync(node: 0, cancellationToken)).IsEmpty)
             {
                 throw new StartException(
-                    ExitCodes.StoreUnavailable, $"There is a store already: {options.Metadata.Place}. A store is restored into an empty place: name another one, or remove this one.");
+                    ExitCodes.StoreUnavailable, $"A store already exists at {options.Metadata.Place}. Restore to an empty location, or remove the existing store.");
             }
 
             place = await StoragePlace.TakeAsync(options.Storage, environment, cancellationToken);
             if (place.StoreId is not null)
             {
-                throw new StartException(ExitCodes.StoreUnavailable, $"{place.Name} has the bytes of a store already. Name another place for those of this one.");
+                throw new StartException(ExitCodes.StoreUnavailable, $"{place.Name} already belongs to a store. Configure an empty storage location.");
             }
 
             var mark = await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = Restoring, RootHighestBoot = 0 }, cancellationToken);
@@ -61,15 +61,15 @@ internal sealed class MarkedRestorePlace : RestorePlace
         }
     }
 
-    /// <summary>Makes sure that what is there is a whole store, or none.</summary>
-    /// <exception cref="StartException">A restore has not come to its end.</exception>
+    /// <summary>Verifies that the metadata is not partially restored.</summary>
+    /// <exception cref="StartException">A restore is running or was interrupted.</exception>
     public static async Task RequireRestoredAsync(IMetadataStore metadata, string name, CancellationToken cancellationToken)
     {
         if ((await metadata.ListBootsAsync(Restoring, cancellationToken)).Any(mark => !mark.Swept))
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"A restore to {name} has not come to its end. Where none is running, remove what it left there and in the storage, and run bleepstore restore again.");
+                $"The restore to {name} is incomplete. If it is no longer running, remove the partial metadata and object data, then run bleepstore restore again.");
         }
     }
 

@@ -19,23 +19,21 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Opens the metadata that a configuration names.</summary>
+/// <summary>Opens the configured metadata store.</summary>
 internal static class MetadataPlace
 {
     private const string DefaultRegion = "us-east-1";
 
-    // Databases and their servers are often started together; machines of a cluster wait for a majority.
+    // The database may still be starting, and cluster nodes must wait for a quorum.
     private static readonly Retries WhenStarted = new(TimeProvider.System, TimeSpan.FromSeconds(15));
     private static readonly TimeSpan UntilClusterIsThere = TimeSpan.FromMinutes(5);
     private static readonly Retries WhenClusterIsThere = new(TimeProvider.System, UntilClusterIsThere);
 
-    /// <summary>Connects, and makes what a new store needs.</summary>
-    /// <param name="options">What the configuration says of metadata.</param>
-    /// <param name="environment">Credentials of providers.</param>
-    /// <param name="isReadOnly">True to change nothing, where the engine can do so.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
-    /// <param name="newStoreId">The id that a new store gets; null for one made by chance.</param>
-    /// <param name="node">This machine's part in a cluster; null for a tool.</param>
+    /// <summary>Connects to the store and initializes it if it is new.</summary>
+    /// <param name="environment">Provides cloud credentials.</param>
+    /// <param name="isReadOnly">Opens the store read-only if the engine supports it.</param>
+    /// <param name="newStoreId">The ID for a new store, or null to generate one.</param>
+    /// <param name="node">The local cluster node. Null for CLI commands.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the store.")]
     public static async ValueTask<IMetadataStore> OpenAsync(
         MetadataOptions options, HostEnvironmentValues environment, bool isReadOnly, CancellationToken cancellationToken, string? newStoreId = null, ClusterNode? node = null) => options.Engine switch
@@ -50,7 +48,7 @@ internal static class MetadataPlace
                 cancellationToken),
         };
 
-    // In methods of their own, so that the clients of databases are loaded for those who use them.
+    // Separate methods ensure that only the selected engine's client assembly is loaded.
     private static ValueTask<IRowStore> OpenRowsAsync(
         MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, CancellationToken cancellationToken) => options.Engine switch
         {
@@ -60,7 +58,7 @@ internal static class MetadataPlace
             MetadataEngine.Firestore => OpenFirestoreAsync(options.Firestore, environment),
             MetadataEngine.Cosmos => OpenCosmosAsync(options.Cosmos, cancellationToken),
             MetadataEngine.Etcd => OpenEtcdAsync(options.Etcd, environment.Time, node, cancellationToken),
-            _ => throw new ArgumentOutOfRangeException(nameof(options), options.Engine, "An engine without a store."),
+            _ => throw new ArgumentOutOfRangeException(nameof(options), options.Engine, "Unsupported metadata engine."),
         };
 
     private static SqliteMetadataStore OpenSqlite(MetadataOptions options, ICrashPoints crashPoints, bool isReadOnly, string? newStoreId) => new(
@@ -85,7 +83,7 @@ internal static class MetadataPlace
         }
         catch (ArgumentException e)
         {
-            throw new StartException(ExitCodes.Usage, $"metadata.postgres.connection_string is none: {e.Message}", e);
+            throw new StartException(ExitCodes.Usage, $"metadata.postgres.connection_string is invalid: {e.Message}", e);
         }
     }
 
@@ -103,7 +101,7 @@ internal static class MetadataPlace
         var credentials = GcpStorageOptions.FindCredentialsFile(options.CredentialsFile, isGoogle: string.IsNullOrEmpty(emulator), environment.Variables);
         if (credentials is null && string.IsNullOrEmpty(emulator))
         {
-            throw new StartException(ExitCodes.Usage, "There are no credentials for Firestore: set metadata.firestore.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
+            throw new StartException(ExitCodes.Usage, "No Firestore credentials found. Set metadata.firestore.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
         }
 
         return ValueTask.FromResult<IRowStore>(new FirestoreRowStore(
@@ -119,7 +117,7 @@ internal static class MetadataPlace
         }
         catch (Exception e) when (e is ArgumentException or FormatException)
         {
-            throw new StartException(ExitCodes.Usage, "metadata.cosmos.connection_string is none: AccountEndpoint=…;AccountKey=… is expected.", e);
+            throw new StartException(ExitCodes.Usage, "metadata.cosmos.connection_string is invalid. Expected AccountEndpoint=…;AccountKey=…", e);
         }
     }
 
@@ -130,12 +128,12 @@ internal static class MetadataPlace
                 ? ClusterNode.OpenRowsOf(cluster, time)
                 : await EtcdRowStore.OpenAsync(options.Place!, time, cancellationToken));
 
-    // The SDKs of Google and Cosmos DB need code that is made at run time; the compiler of the native binary leaves out what follows.
+    // The Firestore and Cosmos DB SDKs require dynamic code. Native AOT trims the code that follows this check.
     private static void RequireDynamicCode(string engine)
     {
         if (!RuntimeFeature.IsDynamicCodeSupported)
         {
-            throw new StartException(ExitCodes.Usage, $"metadata.engine {engine} is not available in the native binary: use the tool or the container image.");
+            throw new StartException(ExitCodes.Usage, $"metadata.engine {engine} is not available in the native binary. Use the .NET tool or the container image.");
         }
     }
 }

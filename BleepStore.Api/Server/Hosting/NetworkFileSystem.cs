@@ -2,10 +2,10 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Finds out whether a store lies where other machines reach its files: locks, syncs and the journal's shared memory promise nothing there.</summary>
+/// <summary>Detects network file systems, where file locks, fsync and SQLite's WAL shared memory are unreliable.</summary>
 internal static class NetworkFileSystem
 {
-    /// <summary>The first path of the store that lies on one, with its kind; null when none does, as far as the system says.</summary>
+    /// <summary>Returns the first store path on a network file system and the file system type, or null if none is detected.</summary>
     public static (string Path, string Kind)? Find(BleepStoreOptions options, Func<string, (DriveType Type, string Kind)>? look = null)
     {
         string?[] paths =

@@ -5,8 +5,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Ends this process as SIGKILL would, exactly at the n-th time a named step is done: <c>BLEEPSTORE_TEST_CRASH_AT=commit.after:17</c>. For the tests that
-/// show recovery; without the variable there are no crash points.
+/// Kills the process the nth time it reaches a named step, for crash recovery tests. Enabled only by an environment variable such as
+/// <c>BLEEPSTORE_TEST_CRASH_AT=commit.after:17</c>.
 /// </summary>
 internal sealed class ProcessCrashPoints : ICrashPoints
 {
@@ -21,7 +21,6 @@ internal sealed class ProcessCrashPoints : ICrashPoints
         _hitsLeft = hits;
     }
 
-    /// <summary>The crash point the environment asks for, or none.</summary>
     public static ICrashPoints FromEnvironment()
         => Environment.GetEnvironmentVariable(Variable)?.Split(':') is [var name, var hits]
             && int.TryParse(hits, NumberStyles.None, CultureInfo.InvariantCulture, out var count)

@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Lets requests that read choose whether this machine's copy of the metadata will do: by <c>x-bleepstore-consistency</c>, else as the cluster is configured.</summary>
+/// <summary>Selects whether a read may use the local metadata replica, based on <c>x-bleepstore-consistency</c> or the cluster default.</summary>
 internal sealed class ReadChoice(BleepStoreOptions options)
 {
     private const string Header = "x-bleepstore-consistency";

@@ -4,7 +4,7 @@ using BleepStore.Api.Server.CommandLine;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Tells whoever started the process, by a file, where it listens: written once it answers, whole or not at all.</summary>
+/// <summary>Atomically writes the process ID and listener URLs to a file once the server is ready.</summary>
 internal static class ReadyFile
 {
     public static async Task WriteAsync(string path, Uri s3, Uri? admin, CancellationToken cancellationToken)
@@ -22,7 +22,7 @@ internal static class ReadyFile
         }
     }
 
-    /// <summary>Written field by field: a serializer's types would stay in the memory of every server for these three values.</summary>
+    /// <summary>Avoids JsonSerializer, whose type metadata would stay in memory just for these three values.</summary>
     private static ReadOnlyMemory<byte> ToJson(Uri s3, Uri? admin)
     {
         var buffer = new ArrayBufferWriter<byte>();

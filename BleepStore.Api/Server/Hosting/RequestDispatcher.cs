@@ -6,9 +6,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>
-/// The first to see a request: finds out who asks, sends it to the console, the admin API, to what is beside S3, to IAM and STS, or to S3, and turns it away during a drain.
-/// </summary>
+/// <summary>Routes each request to the console, admin API, system endpoints, IAM/STS or S3, and rejects requests while draining.</summary>
 internal sealed class RequestDispatcher(
     ForwardedRequests forwarded, S3Pipeline s3, QueryPipeline query, AdminPipeline admin, BesideS3Endpoints beside, DrainState drain,
     ConsolePages console, ConsoleOrigin consoleOrigin, ConsoleApi consoleApi, ReadChoice reads)
@@ -45,11 +43,11 @@ internal sealed class RequestDispatcher(
 
         if (!isAdmin && await beside.TryAnswerAsync(context))
         {
-            // Probes answer until the end, also during a drain.
+            // Probes stay available while draining.
             return;
         }
 
-        // Until an operation gives it its own name; a method of the client's choice is none.
+        // A provisional span name until the operation is known. Arbitrary client-supplied methods must not become span names.
         RequestTracing.Name(context.Request.Method is "GET" or "HEAD" or "PUT" or "POST" or "DELETE" or "OPTIONS" ? context.Request.Method : "HTTP");
         if (!drain.TryEnter())
         {

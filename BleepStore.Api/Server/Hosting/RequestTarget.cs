@@ -3,17 +3,17 @@ using System.Text;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Makes request targets that the web server refuses into some that it takes, and that mean the same to S3.</summary>
+/// <summary>Rewrites request targets that Kestrel would reject into equivalent targets that it accepts.</summary>
 internal static class RequestTarget
 {
-    // Not percent-encoded at all, so that the parser refuses it as what it is.
+    // A deliberately invalid escape, which the S3 parser rejects.
     private const string RefusedNul = "%~00";
 
     private static readonly SearchValues<byte> Visible = SearchValues.Create([.. Enumerable.Range('!', '~' - '!' + 1).Select(b => (byte)b)]);
 
     /// <summary>
-    /// The target with raw UTF-8, blanks and control characters percent-encoded. An escaped NUL in the path, on which the server gives up, becomes one
-    /// that S3's own parser refuses with an answer.
+    /// Percent-encodes raw UTF-8, spaces and control characters. Replaces an escaped NUL in the path with an invalid escape so that the client gets
+    /// an S3 error instead of Kestrel's empty response.
     /// </summary>
     public static string Repair(ReadOnlySpan<byte> target)
     {

@@ -7,10 +7,11 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>The empty place that a store is restored into. No server starts there before the restore has come to its end.</summary>
+/// <summary>The empty store that a backup is restored into. A server cannot open it until the restore completes.</summary>
 internal abstract class RestorePlace(IMetadataStore metadata, IObjectStorage storage) : IAsyncDisposable
 {
-    // No two stores that go on from one snapshot may give a blob the same id, for they may be backed up to one place: each leaps far ahead, by chance.
+    // Stores restored from the same snapshot may share a backup repository, so each advances its boot number by a random amount to keep blob IDs
+    // unique.
     private const int ShortestLeap = 1 << 10;
     private const int LongestLeap = 1 << 20;
 
@@ -18,13 +19,11 @@ internal abstract class RestorePlace(IMetadataStore metadata, IObjectStorage sto
 
     public IObjectStorage Storage => storage;
 
-    /// <summary>Takes the place that a configuration names.</summary>
-    /// <param name="options">The configuration.</param>
-    /// <param name="environment">Credentials of providers.</param>
-    /// <param name="storeId">The id that the store has had.</param>
-    /// <param name="highestBoot">The highest boot that is known of it.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="StartException">It is not empty, or cannot be written.</exception>
+    /// <summary>Claims the configured metadata and storage locations.</summary>
+    /// <param name="environment">Provides cloud credentials.</param>
+    /// <param name="storeId">The ID of the backed-up store.</param>
+    /// <param name="highestBoot">The highest known boot number of the backed-up store.</param>
+    /// <exception cref="StartException">The target is not empty or not writable.</exception>
     public static async Task<RestorePlace> OpenAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)
     {
@@ -36,11 +35,11 @@ internal abstract class RestorePlace(IMetadataStore metadata, IObjectStorage sto
         }
         catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException or IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"The store cannot be restored there. {e.Message}", e);
+            throw new StartException(ExitCodes.StoreUnavailable, $"Cannot open the restore target. {e.Message}", e);
         }
     }
 
-    /// <summary>Makes what was restored a store.</summary>
+    /// <summary>Marks the restore as complete so that a server can open the store.</summary>
     public abstract Task FinishAsync();
 
     public async ValueTask DisposeAsync()
@@ -49,7 +48,7 @@ internal abstract class RestorePlace(IMetadataStore metadata, IObjectStorage sto
         await Metadata.DisposeAsync();
     }
 
-    /// <summary>Begins a boot that no store which goes on from the snapshot has had. Restored blobs have the ids that they had: none is of this boot.</summary>
+    /// <summary>Starts a boot with a new, randomized number. It owns no blobs, because restored blobs keep their IDs.</summary>
     protected static async Task<uint> BeginBootAsync(IMetadataStore metadata, uint highestBoot, CancellationToken cancellationToken)
     {
         var leap = highestBoot + (uint)RandomNumberGenerator.GetInt32(ShortestLeap, LongestLeap);

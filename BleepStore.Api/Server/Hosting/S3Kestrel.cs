@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>The web server's limits and encodings: the same for the process and for the tests that attack it.</summary>
+/// <summary>Kestrel limits and header encodings, shared by the server and its tests.</summary>
 internal static class S3Kestrel
 {
     private const int MaxHeaderBytes = 32 * 1024;
@@ -11,12 +11,12 @@ internal static class S3Kestrel
     private const int MaxHeaders = 200;
     private const int WindowBytes = 1 << 20;
 
-    /// <summary>Bytes of a body that are read from a connection before somebody asked for them: the memory that each upload costs.</summary>
+    /// <summary>The read-ahead buffer size per connection, which bounds the memory used by each upload.</summary>
     public const int ReadAheadBytes = 256 * 1024;
 
     public static void Configure(KestrelServerOptions kestrel)
     {
-        // The pipeline says who answers; keys and user metadata may hold any UTF-8, and come back as they were sent.
+        // The pipeline sets the Server header. Keys and user metadata may contain any UTF-8 and must round-trip.
         kestrel.AddServerHeader = false;
         kestrel.RequestHeaderEncodingSelector = static name
             => name.Equals("Content-Length", StringComparison.OrdinalIgnoreCase) ? HeaderEncoding.Lengths
@@ -26,7 +26,7 @@ internal static class S3Kestrel
         kestrel.AllowSynchronousIO = false;
         var limits = kestrel.Limits;
 
-        // Lengths of bodies are judged by the operations, each with its own limit and S3's own error.
+        // Each operation enforces its own body size limit and returns the matching S3 error.
         limits.MaxRequestBodySize = null;
         limits.MaxRequestBufferSize = ReadAheadBytes;
         limits.MaxRequestHeadersTotalSize = MaxHeaderBytes;

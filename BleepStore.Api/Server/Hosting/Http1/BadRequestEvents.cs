@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.Server.Hosting.Http1;
 
 /// <summary>
-/// Where the web server tells that it refuses a request:
-/// https://learn.microsoft.com/aspnet/core/fundamentals/servers/kestrel/diagnostics. It is the server's alone, so that nothing else pays for a listener.
+/// Receives Kestrel's bad request events (https://learn.microsoft.com/aspnet/core/fundamentals/servers/kestrel/diagnostics). A dedicated source
+/// avoids the overhead of a global diagnostic listener.
 /// </summary>
 internal sealed partial class BadRequestEvents(ILogger<BadRequestEvents> logger) : DiagnosticSource
 {
@@ -36,7 +36,7 @@ internal sealed partial class BadRequestEvents(ILogger<BadRequestEvents> logger)
 
     private static partial class Log
     {
-        [LoggerMessage(1320, LogLevel.Information, "A request from {Remote} was refused with {Status}: {Reason}")]
+        [LoggerMessage(1320, LogLevel.Information, "Rejected a request from {Remote} with status {Status}: {Reason}")]
         public static partial void Refused(ILogger logger, string remote, int status, string reason);
     }
 }

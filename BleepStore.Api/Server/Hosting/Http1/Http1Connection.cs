@@ -8,9 +8,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.Server.Hosting.Http1;
 
 /// <summary>
-/// An HTTP/1.1 connection on which no request is refused without an answer of ours. The web server answers what it cannot read with an empty 400 and
-/// ends; here that is swallowed, and the server reads on with the request line repaired or, where nothing can be repaired, with a request in its place
-/// that stands for the refusal and goes through the pipeline like any other.
+/// Wraps an HTTP/1.1 connection so that malformed requests get an S3 error instead of Kestrel's empty 400. Kestrel's response is discarded and the
+/// request is replayed with a repaired request line. If repair is impossible, a placeholder request carries the error through the pipeline.
 /// </summary>
 internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
 {
@@ -34,10 +33,10 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
 
     public PipeWriter Output => _output;
 
-    /// <summary>Serves a connection whose bytes are HTTP/1.1.</summary>
-    /// <param name="connection">The connection, decrypted.</param>
-    /// <param name="server">The web server.</param>
-    /// <param name="refusal">Why nothing that it sends can be served; null when it can.</param>
+    /// <summary>Serves an HTTP/1.1 connection.</summary>
+    /// <param name="connection">The connection after TLS termination.</param>
+    /// <param name="server">Kestrel's HTTP connection handler.</param>
+    /// <param name="refusal">An error to return immediately, or null to serve requests normally.</param>
     public static async Task ServeAsync(ConnectionContext connection, ConnectionDelegate server, Refusal? refusal = null)
     {
         var transport = connection.Transport;
@@ -59,7 +58,7 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
             {
                 self.Replace(found);
 
-                // The metrics of the connection are counted already.
+                // Avoid recording the connection's metrics twice.
                 connection.Features.Set<IConnectionMetricsTagsFeature>(null);
                 await server(connection);
             }
@@ -76,14 +75,14 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
         }
     }
 
-    /// <summary>Told by the web server that it gives up on the connection; its own answer, which comes next, is swallowed.</summary>
+    /// <summary>Records that Kestrel rejected a request, and discards the response it is about to write.</summary>
     public void Refuse(Refusal refusal)
     {
         _output.IsMuted = true;
         _refusal = refusal;
     }
 
-    // Each run of the server over this connection has its own clock, and the one of a run that is over would end the connection.
+    // Keep only the latest callback. The timeout from an earlier run of the handler would otherwise abort the connection.
     void IConnectionHeartbeatFeature.OnHeartbeat(Action<object> action, object state)
     {
         _heartbeatState = state;
@@ -109,7 +108,7 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
         _input.Replay(Encoding.ASCII.GetBytes($"{RequestLine.MethodOf(head)} / HTTP/1.1\r\nHost: refused\r\nConnection: close\r\n\r\n"));
     }
 
-    // Closed with unread bytes, a connection is reset, and the client may never see the answer.
+    // Closing a socket with unread data resets the connection, and the client may lose the response.
     private static async Task DrainAsync(PipeReader input, CancellationToken closed)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(closed);
@@ -123,7 +122,7 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            // The client had its time.
+            // Draining is best effort.
         }
     }
 }

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 
 namespace BleepStore.Api.Server.Hosting.Http1;
 
-/// <summary>A connection's output that can be told to swallow what the web server says of its own accord.</summary>
+/// <summary>A pipe writer that can be muted to discard Kestrel's own error responses.</summary>
 internal sealed class MutedWriter(PipeWriter inner) : PipeWriter
 {
     private byte[] _swallowed = [];

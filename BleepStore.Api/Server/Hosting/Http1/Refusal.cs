@@ -2,13 +2,12 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Hosting.Http1;
 
-/// <summary>Why the web server found no request in what a client sent.</summary>
-/// <param name="Error">What the client is told.</param>
-/// <param name="RequestLine">The line it began with, for the log; empty when it is not known.</param>
+/// <summary>Describes a request that Kestrel could not parse.</summary>
+/// <param name="Error">The error returned to the client.</param>
+/// <param name="RequestLine">The request line for logging, or empty if unknown.</param>
 internal sealed record Refusal(S3Error Error, string RequestLine = "")
 {
-    /// <summary>The error that the web server's own one is to S3.</summary>
-    /// <param name="exception">What the web server says.</param>
+    /// <summary>Maps a Kestrel exception to an S3 error.</summary>
     public static S3Error ErrorOf(BadHttpRequestException exception) => exception.StatusCode switch
     {
         StatusCodes.Status405MethodNotAllowed => S3Errors.MethodNotAllowed,
@@ -18,7 +17,7 @@ internal sealed record Refusal(S3Error Error, string RequestLine = "")
         _ => S3Errors.InvalidRequest.Because(WithoutQuote(exception.Message)),
     };
 
-    // The server quotes the header at fault, which can be a signature or a key.
+    // Kestrel quotes the offending header, which may contain a signature or key.
     private static string WithoutQuote(string message)
     {
         var colon = message.IndexOf(": ", StringComparison.Ordinal);

@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace BleepStore.Api.Server.Hosting.Http1;
 
 /// <summary>
-/// A connection's input that still has the bytes in which the web server found no request, and can give others in their place. While a request is
-/// served it only passes on; between requests it frees what was read at the next read, not at once.
+/// A pipe reader that retains the bytes Kestrel failed to parse and can substitute other bytes. It passes body reads through. Between requests, it
+/// holds each buffer until the next read.
 /// </summary>
 internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) : PipeReader
 {
@@ -18,10 +18,10 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
     private ReadOnlySequence<byte> _replay;
     private bool _wantsMore;
 
-    /// <summary>What was read last, if a request line must be at its start; else nothing.</summary>
+    /// <summary>The last buffer read if it starts with a request line; otherwise, empty.</summary>
     public ReadOnlySequence<byte> Head => _isHeld && _isAtRequestLine ? _last.Buffer : default;
 
-    /// <summary>Gives these bytes next, then what comes after all that was read.</summary>
+    /// <summary>Discards the held buffer and returns these bytes before any further input.</summary>
     public void Replay(byte[] bytes)
     {
         if (_isHeld)
@@ -73,7 +73,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
 
         if (_isHeld)
         {
-            // Once part of a head is gone, what follows is no request line, whatever it looks like.
+            // Once part of the header section is consumed, the remainder must never be treated as a request line.
             (_consumed, _examined) = (consumed, examined);
             listener.IsAtRequestLine = _isAtRequestLine && _last.Buffer.Slice(0, consumed).IsEmpty;
             return;
@@ -90,7 +90,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
         inner.Complete(exception);
     }
 
-    /// <summary>Frees what the last read gave.</summary>
+    /// <summary>Releases the held buffer.</summary>
     public void Release()
     {
         if (_isHeld)

@@ -2,15 +2,15 @@ using System.Text;
 
 namespace BleepStore.Api.Server.Hosting.Http1;
 
-/// <summary>Looks at a request line that the web server refused.</summary>
+/// <summary>Inspects and repairs request lines that Kestrel rejected.</summary>
 internal static class RequestLine
 {
     private const int MaxShown = 256;
     private static readonly string[] Methods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
     /// <summary>
-    /// The same bytes with a line that can be read, where raw UTF-8, control characters or an escaped NUL in the target are all that is wrong with it;
-    /// else null. A blank in the target is left alone: where the target ends would be a guess, and a proxy before this server may have made another one.
+    /// Repairs raw UTF-8, control characters or an escaped NUL in the target. Returns null for any other problem. Spaces are not repaired, because
+    /// they make the end of the target ambiguous and a proxy may have parsed it differently.
     /// </summary>
     public static byte[]? Repair(ReadOnlySpan<byte> head)
     {
@@ -34,7 +34,7 @@ internal static class RequestLine
         return target.SequenceEqual(repaired) ? null : [.. line[..(first + 1)], .. repaired, .. line[last..], .. head[end..]];
     }
 
-    /// <summary>The line up to its query, which can hold a signature; empty when it is not known.</summary>
+    /// <summary>Returns the request line without its query, which may contain a signature. Empty if unknown.</summary>
     public static string Of(ReadOnlySpan<byte> head)
     {
         head = head.TrimStart("\r\n"u8);
@@ -42,7 +42,7 @@ internal static class RequestLine
         return Encoding.Latin1.GetString(head[..Math.Min(end < 0 ? head.Length : end, MaxShown)]);
     }
 
-    /// <summary>The method whose answer the client waits for: that to a HEAD has no body.</summary>
+    /// <summary>Returns the request method, which matters because a HEAD response must have no body.</summary>
     public static string MethodOf(ReadOnlySpan<byte> head)
     {
         var line = Of(head);
