@@ -39,7 +39,7 @@ public sealed class SharedCostTests
             ("PUT", () => PutAsync(client, "a")),
             ("PUT over an object", () => PutAsync(client, "a")),
             ("GET", () => GetAsync(client, "a")),
-            ("GET of what is not there", () => Should.ThrowAsync<AmazonS3Exception>(() => GetAsync(client, "b"))),
+            ("GET of a missing key", () => Should.ThrowAsync<AmazonS3Exception>(() => GetAsync(client, "b"))),
             ("HEAD", () => client.GetObjectMetadataAsync(Bucket, "a", Token)),
             ("copy", () => client.CopyObjectAsync(Bucket, "a", Bucket, "copy", Token)),
             ("a page of 100 keys", () => client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = Bucket, Prefix = "listed/" }, Token)),
