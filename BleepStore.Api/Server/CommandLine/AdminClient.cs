@@ -9,31 +9,28 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Asks the admin API of a running server, as whoever its configuration says may: by the admin token, or signed with the root credential.</summary>
+/// <summary>An admin API client. Authenticates with the admin token if one is configured, and otherwise signs with the root credentials.</summary>
 internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMessageHandler? handler = null) : IDisposable
 {
     private readonly HttpClient _http = new(handler ?? OwnServer.CreateHandler(options.Server));
     private readonly Uri _server = ServerOf(options, url);
 
-    /// <summary>Where the admin API is.</summary>
+    /// <summary>The base URL of the admin API.</summary>
     public Uri Server => _server;
 
-    /// <summary>Sends a request; the answer is its JSON, empty where it has none.</summary>
-    /// <param name="method">HTTP method.</param>
+    /// <summary>Sends a request and returns the JSON response body, which may be empty.</summary>
     /// <param name="pathAndQuery">Percent-encoded.</param>
-    /// <param name="body">Sent as it is; null for none.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="StartException">The server refused, or did not answer.</exception>
+    /// <param name="body">The JSON request body, or null.</param>
+    /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
     public async Task<string> SendAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
     {
         using var answer = await OpenAsync(method, pathAndQuery, body, cancellationToken);
         return await answer.Content.ReadAsStringAsync(cancellationToken);
     }
 
-    /// <summary>Each line of an answer that goes on, until the server or the caller ends it.</summary>
+    /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
     /// <param name="pathAndQuery">Percent-encoded.</param>
-    /// <param name="cancellationToken">Ends the reading.</param>
-    /// <exception cref="StartException">The server refused, or did not answer.</exception>
+    /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var answer = await OpenAsync("GET", pathAndQuery, body: null, cancellationToken);
@@ -76,12 +73,12 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             using (answer)
             {
                 var text = await answer.Content.ReadAsStringAsync(cancellationToken);
-                throw new StartException(ExitCodes.Failure, $"The server refuses ({(int)answer.StatusCode}): {MessageOf(text)}");
+                throw new StartException(ExitCodes.Failure, $"Request failed ({(int)answer.StatusCode}): {MessageOf(text)}");
             }
         }
         catch (HttpRequestException e)
         {
-            throw new StartException(ExitCodes.Failure, $"There is no answer from the admin API at {_server}: {e.Message}", e);
+            throw new StartException(ExitCodes.Failure, $"Cannot connect to the admin API at {_server}: {e.Message}", e);
         }
     }
 
@@ -97,7 +94,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         var server = options.Server;
         if (server.AdminPort is not { } port || port == 0)
         {
-            throw new ConfigurationException("server.admin_port: says of no port where the admin API is; name it with --url.");
+            throw new ConfigurationException("server.admin_port is off or 0, so the admin API address is unknown. Specify it with --url.");
         }
 
         return OwnServer.AddressOf(server.AdminHost, port, server.IsTls);

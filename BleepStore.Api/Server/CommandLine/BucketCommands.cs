@@ -10,7 +10,7 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>The commands <c>bucket …</c>: what a first start needs of S3 where no client is installed. They ask a running server as its root account.</summary>
+/// <summary>Basic <c>bucket</c> commands for use without an S3 client. Requests use the root credentials.</summary>
 internal sealed class BucketCommands(CommandBuilder cli)
 {
     private readonly Option<string?> _url = OwnServer.CreateUrlOption();
@@ -64,7 +64,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
             }
         });
 
-    /// <summary>A client of a server by this configuration, which asks as its root.</summary>
+    /// <summary>Creates an S3 client with the configured root credentials.</summary>
     public static AmazonS3Client Connect(BleepStoreOptions options, Uri server, HttpMessageHandler handler) => new(
         new BasicAWSCredentials(options.Auth.AccessKey, options.Auth.SecretKey),
         new AmazonS3Config
@@ -78,10 +78,10 @@ internal sealed class BucketCommands(CommandBuilder cli)
             HttpClientFactory = new ClientFactory(handler),
         });
 
-    /// <summary>A bucket as the commands show it.</summary>
+    /// <summary>A bucket in command output.</summary>
     internal sealed record BucketView(string Name, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTime? Created);
 
-    /// <summary>What <c>bucket list</c> shows.</summary>
+    /// <summary>The output of <c>bucket list</c>.</summary>
     internal sealed record BucketPage(IReadOnlyList<BucketView> Buckets);
 
     private sealed class ClientFactory(HttpMessageHandler handler) : HttpClientFactory

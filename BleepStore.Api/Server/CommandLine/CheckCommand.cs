@@ -9,7 +9,7 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Checks a store that no server has: <c>fsck</c> and <c>scrub</c>. Unless asked to repair, it changes nothing.</summary>
+/// <summary>Runs <c>fsck</c> or <c>scrub</c> offline. Read-only unless repair is requested.</summary>
 internal static class CheckCommand
 {
     public static async Task<int> RunAsync(
@@ -23,7 +23,7 @@ internal static class CheckCommand
         var keys = FindKeys(options, environment, store.Metadata);
         var run = new CheckRun(arguments.Scrub is null ? "fsck" : "scrub", time.GetUtcNow(), report.Show)
         {
-            Limitation = keys is null ? "without the root key, encrypted objects are checked by their checksums alone" : null,
+            Limitation = keys is null ? "root key not available; verifying only the storage checksums of encrypted objects" : null,
         };
         await using (report.ShowProgress(run, time))
         {
@@ -36,7 +36,7 @@ internal static class CheckCommand
             : ExitCodes.Success;
     }
 
-    /// <summary>What opens encrypted objects; without a root key their bytes are verified by checksums alone.</summary>
+    /// <summary>Returns the decryption keys, or null if the root key is unavailable.</summary>
     private static ObjectKeys? FindKeys(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, IMetadataStore metadata)
     {
         try
@@ -74,11 +74,11 @@ internal static class CheckCommand
         }
         catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException)
         {
-            run.End(CheckState.Failed, time.GetUtcNow(), $"The metadata cannot be read any further: {e.Message}");
+            run.End(CheckState.Failed, time.GetUtcNow(), $"Failed to read metadata: {e.Message}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            run.End(CheckState.Failed, time.GetUtcNow(), $"The storage cannot be read any further: {e.Message}");
+            run.End(CheckState.Failed, time.GetUtcNow(), $"Failed to read from storage: {e.Message}");
         }
     }
 }

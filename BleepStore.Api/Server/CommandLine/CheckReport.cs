@@ -4,8 +4,8 @@ using BleepStore.Api.Maintenance.Integrity;
 namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>
-/// Shows a check to people or programs: findings and the summary on standard output, progress on standard error as a bar where that is a
-/// terminal and as a line every few seconds elsewhere; or all of it as JSON lines on standard output.
+/// Prints a check's findings and summary to standard output and its progress to standard error: as a bar on a terminal, or periodic lines otherwise.
+/// In JSON mode, everything goes to standard output.
 /// </summary>
 internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJson)
 {
@@ -19,10 +19,9 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
     private readonly bool _isJson = isJson;
     private readonly bool _hasBar = !isJson && ReferenceEquals(errors, Console.Error) && !Console.IsErrorRedirected;
 
-    /// <summary>Shows a finding at once.</summary>
     public void Show(Finding finding) => WriteLine(_isJson ? CheckJson.Line(finding) : finding.ToString());
 
-    /// <summary>Shows how far the check is until the answer is disposed.</summary>
+    /// <summary>Reports progress until the returned object is disposed.</summary>
     public IAsyncDisposable ShowProgress(CheckRun run, TimeProvider time) => new Progress(this, run, time);
 
     public void ShowSummary(CheckRun run)
@@ -34,10 +33,10 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
         }
 
         var tally = run.Tally();
-        var end = run.State == CheckState.Stopped ? ", stopped before the end" : "";
+        var end = run.State == CheckState.Stopped ? ", interrupted" : "";
         var repaired = tally.Repaired > 0 ? $", {tally.Repaired} repaired" : "";
-        var orphans = tally.Orphans > 0 ? $", {tally.Orphans} blobs that no row names" : "";
-        var verdict = tally.Damaged == 0 ? run.State == CheckState.Failed ? "it has not come to its end" : "no damage found" : $"{tally.Damaged} damaged";
+        var orphans = tally.Orphans > 0 ? $", {tally.Orphans} orphaned blobs" : "";
+        var verdict = tally.Damaged == 0 ? run.State == CheckState.Failed ? "did not complete" : "no damage found" : $"{tally.Damaged} damaged";
         if (run.Limitation is { } limitation)
         {
             WriteLine($"{run.Name}: {limitation}");
@@ -51,11 +50,11 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
         WriteLine($"{run.Name}: {tally.Records} objects and parts, {Size(tally.BytesRead)} read{end}: {verdict}{repaired}{orphans}");
     }
 
-    /// <summary>Names the snapshot that a backup made, or that is restored.</summary>
+    /// <summary>Prints the name of the snapshot being created or restored.</summary>
     public void ShowSnapshot(string name, string target)
         => WriteLine(_isJson ? CheckJson.SnapshotLine(name, target) : $"snapshot {name} in {target}");
 
-    /// <summary>A size as people read it.</summary>
+    /// <summary>Formats a size in binary units.</summary>
     internal static string Size(double bytes)
     {
         string[] units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
@@ -86,7 +85,7 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
     {
         lock (_lock)
         {
-            // A line that wraps could not be cleared.
+            // Truncate, because a wrapped line cannot be cleared.
             errors.Write(ClearLine + line[..Math.Min(line.Length, Math.Max(0, Console.WindowWidth - 1))]);
             errors.Flush();
         }

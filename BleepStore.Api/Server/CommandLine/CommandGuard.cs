@@ -3,7 +3,7 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Turns whatever stops a command into one line on standard error and an exit code.</summary>
+/// <summary>Converts exceptions from a command into a message on standard error and an exit code.</summary>
 internal static class CommandGuard
 {
     public static async Task<int> RunAsync(TextWriter errors, Func<Task<int>> command)
@@ -28,7 +28,7 @@ internal static class CommandGuard
         }
         catch (Exception e)
         {
-            await errors.WriteLineAsync($"bleepstore: unforeseen failure: {e}");
+            await errors.WriteLineAsync($"bleepstore: unexpected error: {e}");
             return ExitCodes.Failure;
         }
     }

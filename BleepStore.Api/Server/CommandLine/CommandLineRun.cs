@@ -7,13 +7,13 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>The command <c>bleepstore</c>: reads the arguments, and runs what they ask for.</summary>
+/// <summary>Parses the <c>bleepstore</c> command line and runs the selected command.</summary>
 internal static class CommandLineRun
 {
-    // The project file lets dotnet run begin with it.
+    // The project file passes this as the first argument of dotnet run.
     private const string CheckoutOption = "--checkout";
 
-    /// <summary>Runs to the end; the answer is the exit code.</summary>
+    /// <summary>Runs the command and returns its exit code.</summary>
     public static async Task<int> RunAsync(
         string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
     {
@@ -40,7 +40,7 @@ internal static class CommandLineRun
         });
     }
 
-    // The first fault alone: the value after a mistyped option would be told as a second one.
+    // Report only the first error, because the value of a mistyped option would appear as a second one.
     private static string Fault(ParseResult parsed)
     {
         if (parsed.CommandResult.Command is { Action: null, Subcommands.Count: > 0 } group)
@@ -58,8 +58,8 @@ internal static class CommandLineRun
     private static string FaultOfGroup(Command group, string path, IReadOnlyList<string> unmatched)
     {
         var verbs = group.Subcommands.Select(command => command.Name).ToArray();
-        var fault = unmatched is [var first, ..] ? $"there is no command {path} {first}{NearestName.Suggestion(first, verbs)}" : $"{path} needs a command.";
-        return $"bleepstore: {fault} It takes {string.Join(", ", verbs)} (bleepstore {path} --help tells more)";
+        var fault = unmatched is [var first, ..] ? $"unknown command {path} {first}{NearestName.Suggestion(first, verbs)}" : $"{path} needs a command.";
+        return $"bleepstore: {fault} Available commands: {string.Join(", ", verbs)} (see bleepstore {path} --help)";
     }
 
     private static IEnumerable<string> Path(SymbolResult? result)
@@ -140,7 +140,7 @@ internal static class CommandLineRun
         {
             var result = inner.Invoke(parseResult);
             parseResult.InvocationConfiguration.Output.WriteLine(
-                "Every key of the configuration can also be set by a variable: BLEEPSTORE__SERVER__PORT=9000 for server.port.\n");
+                "Any configuration key can be set with an environment variable, such as BLEEPSTORE__SERVER__PORT=9000 for server.port.\n");
             parseResult.InvocationConfiguration.Output.WriteLine(ExitCodes.Help);
             return result;
         }

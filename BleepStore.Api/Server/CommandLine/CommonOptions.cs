@@ -3,7 +3,7 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>What every command takes: the configuration file, and the data folder as a flag or, where a command has room for it, as an argument.</summary>
+/// <summary>The <c>--config</c> and <c>--data</c> options shared by commands.</summary>
 internal sealed class CommonOptions
 {
     private readonly Option<string?> _config = new("--config")
@@ -14,41 +14,40 @@ internal sealed class CommonOptions
 
     private readonly Option<string?> _data = new("--data")
     {
-        Description = "Folder of the store, with metadata and objects below it (data, default ./data)",
+        Description = "Data directory for metadata and objects (data, default ./data)",
         HelpName = "DIR",
     };
 
     private readonly Argument<string?> _folder = new("DIR")
     {
-        Description = "The same as --data",
+        Description = "Same as --data",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    /// <summary>The options.</summary>
     public IEnumerable<Option> All => [_config, _data];
 
-    /// <summary>Adds the data folder as the argument of a command.</summary>
+    /// <summary>Adds the data directory as a positional argument.</summary>
     public void AddFolderTo(Command command)
     {
         command.Arguments.Add(_folder);
         command.Validators.Add(result =>
         {
-            // The parser takes an option that it does not know for the argument.
+            // The parser would otherwise bind an unknown option to this argument.
             if (result.GetValue(_folder) is ['-', ..] unknown)
             {
                 result.AddError($"Unrecognized command or argument '{unknown}'.");
             }
             else if (result.GetValue(_folder) is { } folder && result.GetValue(_data) is { } data && folder != data)
             {
-                result.AddError($"The data folder is given twice: {folder} and --data {data}.");
+                result.AddError($"The data directory is given twice: {folder} and --data {data}.");
             }
         });
     }
 
-    /// <summary>The configuration file; null for the default one.</summary>
+    /// <summary>Returns the configuration file, or null for the default.</summary>
     public string? FileOf(ParseResult parsed) => parsed.GetValue(_config);
 
-    /// <summary>Keys that the flags set, by path.</summary>
+    /// <summary>Returns the configuration overrides from flags, keyed by path.</summary>
     public Dictionary<string, SourcedValue> FlagsOf(ParseResult parsed)
     {
         var flags = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
@@ -60,8 +59,8 @@ internal sealed class CommonOptions
         return flags;
     }
 
-    /// <summary>Reads the configuration, and tells on standard error what in it has no effect.</summary>
-    /// <exception cref="ConfigurationException">Something is wrong: one line for each fault.</exception>
+    /// <summary>Loads the configuration and prints any warnings to standard error.</summary>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     public static BleepStoreOptions Load(
         string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, SourcedValue> flags, TextWriter errors)
     {

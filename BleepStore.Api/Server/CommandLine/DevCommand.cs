@@ -8,7 +8,7 @@ using BleepStore.Metadata.Files;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary><c>dev --nodes 3</c>: a whole cluster on this machine, to try what it does. Its machines share a process, and little else.</summary>
+/// <summary>The <c>dev</c> command, which runs a multi-node development cluster in one process.</summary>
 internal sealed class DevCommand(CommandBuilder cli)
 {
     private const int PortsPerNode = 10;
@@ -28,7 +28,7 @@ internal sealed class DevCommand(CommandBuilder cli)
     {
         if (nodes is not (1 or 3 or 5 or 7))
         {
-            throw new ConfigurationException($"--nodes {nodes}: 1, 3, 5 or 7 machines agree best.");
+            throw new ConfigurationException($"--nodes {nodes}: must be 1, 3, 5 or 7.");
         }
 
         using var signals = new StopSignals(cancellationToken);
@@ -82,7 +82,7 @@ internal sealed class DevCommand(CommandBuilder cli)
         return BleepStoreServer.StartAsync(options, new HostEnvironmentValues { Variables = values }, cancellationToken);
     }
 
-    // Kept with the data, which nobody could read without it.
+    // The secret is persisted because the data cannot be read without it.
     private static string ReadSecret(string data)
     {
         Directory.CreateDirectory(data);

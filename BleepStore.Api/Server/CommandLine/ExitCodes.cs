@@ -1,43 +1,42 @@
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>What the process tells who started it; part of the interface.</summary>
+/// <summary>Process exit codes. Scripts depend on these values.</summary>
 internal static class ExitCodes
 {
-    /// <summary>Stopped as asked.</summary>
+    /// <summary>The command succeeded, or the server shut down normally.</summary>
     public const int Success = 0;
 
-    /// <summary>Something unforeseen; the log has it. Or a running server refused what it was asked.</summary>
+    /// <summary>An unexpected error occurred, or the server rejected the request.</summary>
     public const int Failure = 1;
 
-    /// <summary>The command line or the configuration is wrong: one line for each fault on standard error.</summary>
+    /// <summary>The command line or configuration is invalid.</summary>
     public const int Usage = 2;
 
-    /// <summary>An address cannot be listened on, mostly because another process does.</summary>
+    /// <summary>A listen address cannot be bound, usually because it is in use.</summary>
     public const int AddressUnavailable = 3;
 
-    /// <summary>The store cannot be opened: in use by another process, foreign, damaged, newer, or without its journal or root key.</summary>
+    /// <summary>The store is in use, mismatched, corrupt, in a newer format, or missing its WAL or root key.</summary>
     public const int StoreUnavailable = 4;
 
-    /// <summary>A check found damage that was not repaired, or metadata that cannot be read.</summary>
+    /// <summary>A check found unrepaired corruption or unreadable metadata.</summary>
     public const int DamageFound = 5;
 
-    /// <summary>A write could not be made durable, so that only a restart tells the truth.</summary>
+    /// <summary>A write could not be made durable. The process must restart to recover the on-disk state.</summary>
     public const int DurabilityLost = Storage.FileSystem.ProcessFatalErrors.ExitCode;
 
-    /// <summary>A check was stopped by a signal before its end, having found no damage so far.</summary>
+    /// <summary>A signal interrupted a check before it found any corruption.</summary>
     public const int Interrupted = 130;
 
-    /// <summary>The lines of the help text.</summary>
     public const string Help =
         """
         Exit codes:
-          0   stopped as asked; of a check: no damage
-          1   unforeseen failure; of a command to a running server: it refused
-          2   wrong command line or configuration
-          3   an address cannot be listened on
-          4   the store cannot be opened (in use, foreign, damaged, newer, or without its journal or root key)
-          5   a check, backup or restore found damage
-          74  a write could not be made durable; start again
-          130 a check, backup or restore was stopped before its end
+          0   success
+          1   unexpected error, or the server rejected the request
+          2   invalid command line or configuration
+          3   cannot bind a listen address
+          4   cannot open the store (in use, mismatched, corrupt, newer format, or missing WAL or root key)
+          5   a check, backup or restore found corruption
+          74  a write could not be made durable; restart the server
+          130 a check, backup or restore was interrupted
         """;
 }

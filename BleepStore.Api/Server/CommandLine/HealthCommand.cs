@@ -4,7 +4,7 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Asks a running server whether it can serve S3: for the health checks of containers, whose images have no other client.</summary>
+/// <summary>Queries <c>/health</c>, for container images that have no other HTTP client.</summary>
 internal sealed class HealthCommand(CommandBuilder cli)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -30,7 +30,7 @@ internal sealed class HealthCommand(CommandBuilder cli)
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            throw new StartException(ExitCodes.Failure, $"There is no answer from {server}: {e.Message}", e);
+            throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {e.Message}", e);
         }
     }
 }

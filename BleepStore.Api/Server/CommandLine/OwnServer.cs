@@ -6,33 +6,28 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>How a command reaches the server that runs by the same configuration.</summary>
+/// <summary>Connects CLI commands to the server described by the configuration.</summary>
 internal static class OwnServer
 {
-    /// <summary>The option that names another S3 listener than that of the configuration.</summary>
-    public static Option<string?> CreateUrlOption() => new("--url") { Description = "URL of the server (default: of the configuration)", HelpName = "URL" };
+    public static Option<string?> CreateUrlOption() => new("--url") { Description = "Server URL (default: from the configuration)", HelpName = "URL" };
 
-    /// <summary>Where S3 is served.</summary>
-    /// <param name="server">The configuration.</param>
-    /// <param name="url">What the user says; null for nothing.</param>
-    /// <exception cref="ConfigurationException">Neither says it.</exception>
+    /// <summary>Resolves the S3 endpoint.</summary>
+    /// <param name="url">The value of <c>--url</c>, if specified.</param>
+    /// <exception cref="ConfigurationException">The URL is invalid or the port is unknown.</exception>
     public static Uri FindS3(ServerOptions server, string? url)
         => url is null
             ? server.Port == 0
-                ? throw new ConfigurationException("server.port = 0: says of no port where the server is; name it with --url.")
+                ? throw new ConfigurationException("server.port = 0: the server's port is unknown. Specify the address with --url.")
                 : AddressOf(server.Host, server.Port, server.IsTls)
             : Uri.TryCreate(url, UriKind.Absolute, out var asked) && asked.Scheme is "http" or "https"
                 ? asked
                 : throw new ConfigurationException($"--url = {url}: must be the URL of a server, such as http://127.0.0.1:9000.");
 
-    /// <summary>A listener's address as seen from this machine.</summary>
+    /// <summary>Builds a listener's URL, replacing a wildcard host with loopback.</summary>
     public static Uri AddressOf(string host, int port, bool isTls)
         => new UriBuilder(isTls ? "https" : "http", host is "*" or "0.0.0.0" or "::" or "[::]" ? "127.0.0.1" : host, port).Uri;
 
-    /// <summary>
-    /// A client that also believes the certificate which the configuration names: it bears the name that others know the server by, seldom that of
-    /// this machine's loopback.
-    /// </summary>
+    /// <summary>Creates a handler that also trusts the server's configured certificate, which is rarely valid for a loopback address.</summary>
     public static HttpMessageHandler CreateHandler(ServerOptions server)
     {
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false };

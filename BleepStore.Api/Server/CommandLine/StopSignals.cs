@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Turns SIGTERM, Ctrl-C and SIGQUIT into an orderly stop; a second one ends the waiting for requests in flight.</summary>
+/// <summary>Starts a graceful shutdown on SIGTERM, SIGINT or SIGQUIT. A second signal aborts in-flight requests.</summary>
 internal sealed class StopSignals : IDisposable
 {
     private static readonly PosixSignal[] Signals = [PosixSignal.SIGTERM, PosixSignal.SIGINT, PosixSignal.SIGQUIT];
@@ -12,7 +12,7 @@ internal sealed class StopSignals : IDisposable
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _registrations;
 
-    /// <summary>Listens from now on; <paramref name="cancellationToken"/> counts as a signal.</summary>
+    /// <summary>Registers the handlers. Canceling <paramref name="cancellationToken"/> counts as a signal.</summary>
     public StopSignals(CancellationToken cancellationToken)
     {
         _stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -20,13 +20,13 @@ internal sealed class StopSignals : IDisposable
         _registrations = [.. Signals.Select(signal => PosixSignalRegistration.Create(signal, OnSignal))];
     }
 
-    /// <summary>Cancelled by the first signal.</summary>
+    /// <summary>Canceled by the first signal.</summary>
     public CancellationToken Stop => _stop.Token;
 
-    /// <summary>Cancelled by the second signal.</summary>
+    /// <summary>Canceled by the second signal.</summary>
     public CancellationToken Abort => _abort.Token;
 
-    /// <summary>Waits for the first signal: true; or for <paramref name="ended"/>: false.</summary>
+    /// <summary>Returns true on the first signal, or false if <paramref name="ended"/> is canceled first.</summary>
     public async Task<bool> WaitAsync(CancellationToken ended)
     {
         await using var link = ended.Register(() => _stopped.TrySetResult());

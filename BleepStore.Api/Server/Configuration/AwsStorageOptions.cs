@@ -2,18 +2,15 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>storage.aws</c>: which bucket keeps the bytes, of AWS or of another S3 server.</summary>
-/// <param name="Bucket">The bucket; empty where none is named.</param>
-/// <param name="Region">Its region; null for that of the environment.</param>
-/// <param name="Prefix">What the names of all objects begin with.</param>
-/// <param name="EndpointUrl">The server; null for that of the environment, or AWS.</param>
-/// <param name="UsePathStyle">Whether the bucket stands in the path; null for so where the server is not AWS.</param>
-/// <param name="AccessKeyId">Null for the keys of the environment.</param>
-/// <param name="SecretAccessKey">Its secret.</param>
+/// <summary>The <c>storage.aws</c> section: stores object data in Amazon S3 or an S3-compatible service.</summary>
+/// <param name="Region">The bucket's region, or null to read it from the environment.</param>
+/// <param name="Prefix">The prefix for all object names.</param>
+/// <param name="EndpointUrl">A custom endpoint, or null to use the environment's endpoint or AWS.</param>
+/// <param name="UsePathStyle">Whether to use path-style requests. Defaults to true for custom endpoints.</param>
+/// <param name="AccessKeyId">The access key, or null to use credentials from the environment.</param>
 internal sealed record AwsStorageOptions(
     string? Bucket, string? Region, string Prefix, string? EndpointUrl, bool? UsePathStyle, string? AccessKeyId, string? SecretAccessKey)
 {
-    /// <summary>What objects there are named by.</summary>
     public ObjectNaming Naming { get; init; }
 
     public static AwsStorageOptions Read(SettingReader settings, bool isUsed)
@@ -31,17 +28,17 @@ internal sealed record AwsStorageOptions(
         };
         if (isUsed && options.Bucket is null)
         {
-            settings.Refuse("storage.aws.bucket", "must name a bucket where storage.backend is aws.");
+            settings.Refuse("storage.aws.bucket", "is required when storage.backend is aws.");
         }
 
         if (options.AccessKeyId is null != options.SecretAccessKey is null)
         {
-            settings.Refuse("storage.aws.access_key_id", "and storage.aws.secret_access_key need each other.");
+            settings.Refuse("storage.aws.access_key_id", "must be set together with storage.aws.secret_access_key.");
         }
 
         return options;
     }
 
-    /// <summary>Names no secret.</summary>
+    /// <summary>Returns the location without credentials.</summary>
     public override string ToString() => $"s3://{Bucket}/{Prefix}".TrimEnd('/');
 }

@@ -2,14 +2,12 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>storage.azure</c>: which container of Azure Blob Storage keeps the bytes.</summary>
-/// <param name="Container">The container; null where none is named.</param>
-/// <param name="Account">The account; null for that of the environment or the connection string.</param>
-/// <param name="Prefix">What the names of all blobs begin with.</param>
-/// <param name="ConnectionString">Names account and key; null for those of the environment.</param>
+/// <summary>The <c>storage.azure</c> section: stores object data in Azure Blob Storage.</summary>
+/// <param name="Account">The storage account, or null to read it from the environment or connection string.</param>
+/// <param name="Prefix">The prefix for all blob names.</param>
+/// <param name="ConnectionString">The connection string, or null to use credentials from the environment.</param>
 internal sealed record AzureStorageOptions(string? Container, string? Account, string Prefix, string? ConnectionString)
 {
-    /// <summary>What objects there are named by.</summary>
     public ObjectNaming Naming { get; init; }
 
     public static AzureStorageOptions Read(SettingReader settings, bool isUsed)
@@ -25,13 +23,13 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
         settings.ReadLater("storage.azure.use_managed_identity", "false");
         if (isUsed && options.Container is null)
         {
-            settings.Refuse("storage.azure.container", "must name a container where storage.backend is azure.");
+            settings.Refuse("storage.azure.container", "is required when storage.backend is azure.");
         }
 
         return options;
     }
 
-    /// <summary>The connection string, or what the variables of the Azure CLI make of one; null where there are no keys.</summary>
+    /// <summary>Returns the configured connection string or builds one from the Azure CLI environment variables. Null if there are no credentials.</summary>
     public string? FindConnectionString(IReadOnlyDictionary<string, string> environment)
         => ConnectionString
             ?? (Account is null ? environment.GetValueOrDefault("AZURE_STORAGE_CONNECTION_STRING") : null)
@@ -39,6 +37,6 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
                 ? $"DefaultEndpointsProtocol=https;AccountName={account};AccountKey={key};EndpointSuffix=core.windows.net"
                 : null);
 
-    /// <summary>Names no secret.</summary>
+    /// <summary>Returns the location without credentials.</summary>
     public override string ToString() => $"azure://{Container}/{Prefix}".TrimEnd('/');
 }

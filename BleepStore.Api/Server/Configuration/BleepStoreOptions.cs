@@ -7,14 +7,14 @@ using BleepStore.Cluster;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Everything that can be configured, read and checked: what the process is built from.</summary>
+/// <summary>The complete, validated server configuration.</summary>
 internal sealed record BleepStoreOptions
 {
     public required ServerOptions Server { get; init; }
 
     public required CredentialOptions Auth { get; init; }
 
-    /// <summary>Section <c>cluster</c>; null where this machine serves alone.</summary>
+    /// <summary>The <c>cluster</c> section, or null for a standalone server.</summary>
     public ClusterSettings? Cluster { get; init; }
 
     public required MetadataOptions Metadata { get; init; }
@@ -25,10 +25,8 @@ internal sealed record BleepStoreOptions
 
     public required LimitsOptions Limits { get; init; }
 
-    /// <summary>Section <c>lifecycle</c>.</summary>
     public required LifecycleSettings Lifecycle { get; init; }
 
-    /// <summary>Section <c>queue</c>.</summary>
     public DeliverySettings Queue { get; init; } = DeliverySettings.None;
 
     public required ScrubOptions Scrub { get; init; }
@@ -41,13 +39,12 @@ internal sealed record BleepStoreOptions
 
     public required ConsoleOptions Console { get; init; }
 
-    /// <summary>Every key with its value and where that was written, for <c>/admin/config</c>.</summary>
+    /// <summary>The effective value and source of every key, for <c>/admin/config</c>.</summary>
     public ImmutableArray<EffectiveSetting> Effective { get; init; } = [];
 
-    /// <summary>One line for each thing that has no effect and was probably meant to have one; none shows a value.</summary>
+    /// <summary>Warnings about settings that have no effect. They never include values.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
-    /// <summary>Where the root key is kept.</summary>
     public string RootKeyPath => Encryption.RootKeyFile
         ?? Path.Join(Path.GetDirectoryName(Path.GetFullPath(Metadata.SqlitePath)), "root.key");
 }

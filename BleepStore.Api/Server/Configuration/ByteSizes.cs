@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Sizes as they stand in configuration: bytes, or a whole number and a unit, binary (MiB) or decimal (MB).</summary>
+/// <summary>Parses and formats sizes: an integer with an optional binary (MiB) or decimal (MB) unit.</summary>
 internal static class ByteSizes
 {
     private static readonly (string Unit, long Bytes)[] Units =

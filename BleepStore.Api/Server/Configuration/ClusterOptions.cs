@@ -6,19 +6,19 @@ using BleepStore.Cluster.Members;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>cluster</c>: the machines that serve a store together, each with disks of its own.</summary>
+/// <summary>Reads the <c>cluster</c> section.</summary>
 internal static class ClusterOptions
 {
     private const int StandardPort = 9100;
 
     private static readonly SettingType<string> Address = SettingTypes.TextWhere(text => TryParse(text, out _, out _), "an address and a port, such as 10.0.0.1:9100");
 
-    /// <summary>This machine in its cluster; null where it serves alone.</summary>
+    /// <summary>Returns this node's cluster settings, or null if clustering is disabled.</summary>
     public static ClusterSettings? Read(SettingReader settings, DataFolder folder)
     {
         if (!settings.Read("cluster.enabled", false, SettingTypes.Flag))
         {
-            // Files that only carry the keys of a cluster can be shared.
+            // Ignore the other cluster keys so that standalone servers can share the file.
             settings.Accept("cluster");
             return null;
         }
@@ -39,13 +39,13 @@ internal static class ClusterOptions
 
         if (self is null)
         {
-            settings.Refuse("cluster.peers", $"must have an entry with the id {id}, which is this machine (cluster.node_id), unless cluster.advertise_addr says where the others reach it.");
+            settings.Refuse("cluster.peers", $"must include an entry for this node (cluster.node_id = {id}) unless cluster.advertise_addr is set.");
             self = new ClusterPeer(id, "localhost", StandardPort);
         }
 
         if (peers.GroupBy(peer => peer.Id, StringComparer.Ordinal).Any(group => group.Count() > 1))
         {
-            settings.Refuse("cluster.peers", "must name each machine once.");
+            settings.Refuse("cluster.peers", "must not contain duplicate node IDs.");
         }
 
         var zone = settings.Read("cluster.zone", "", SettingTypes.TextWhere(text => text.Length == 0 || IsName(text), "letters, digits and hyphens"));
@@ -55,9 +55,9 @@ internal static class ClusterOptions
             Others = peers.RemoveAll(peer => peer.Id == id),
             Discovery = ReadDiscovery(settings),
             Etcd = EtcdSettings.Read(settings, "cluster.etcd", "bleepstore-cluster/"),
-            BindHost = HostOf(settings.Read("cluster.bind_addr", "0.0.0.0", SettingTypes.TextWhere(text => IPAddress.TryParse(HostOf(text), out _), "an IP address of this machine"))),
+            BindHost = HostOf(settings.Read("cluster.bind_addr", "0.0.0.0", SettingTypes.TextWhere(text => IPAddress.TryParse(HostOf(text), out _), "a local IP address"))),
             Directory = folder.ReadClusterPath(),
-            Secret = settings.Read("cluster.secret", "", SettingTypes.TextWhere(text => text.Length >= 32, "at least 32 characters, e.g. of openssl rand -hex 32"), isSecret: true) is { Length: > 0 } secret
+            Secret = settings.Read("cluster.secret", "", SettingTypes.TextWhere(text => text.Length >= 32, "at least 32 characters long (generate one with openssl rand -hex 32)"), isSecret: true) is { Length: > 0 } secret
                 ? secret
                 : Refuse(settings),
             ReadsLocally = settings.Read("cluster.consistency", false, SettingTypes.OneOf(("linearizable", false), ("local", true))),
@@ -77,7 +77,7 @@ internal static class ClusterOptions
             TimeSpan.FromSeconds(settings.Read("cluster.dns.refresh_interval_s", 5, SettingTypes.Number(1, 3600))));
         if (isUsed && found.Name.Length == 0)
         {
-            settings.Refuse("cluster.dns.name", "must be a name that leads to all machines, as cluster.discovery is dns.");
+            settings.Refuse("cluster.dns.name", "is required when cluster.discovery is dns, and must resolve to all nodes.");
         }
 
         return isUsed ? found : null;
@@ -85,7 +85,7 @@ internal static class ClusterOptions
 
     private static string Refuse(SettingReader settings)
     {
-        settings.Refuse("cluster.secret", "must be set, to the same on all machines, e.g. of openssl rand -hex 32.", isSecret: true);
+        settings.Refuse("cluster.secret", "must be set to the same value on all nodes. Generate one with openssl rand -hex 32.", isSecret: true);
         return "";
     }
 
@@ -95,12 +95,12 @@ internal static class ClusterOptions
         return TryParse(settings.Read(entry + ".addr", "", Address), out var host, out var port) ? new ClusterPeer(id, host, port) : new ClusterPeer(id, "localhost", StandardPort);
     }
 
-    // Its port is that under which the others reach this machine.
+    // Any port in bind_addr is ignored; the node listens on its advertised port.
     private static string HostOf(string address) => TryParse(address, out var host, out _) ? host : address;
 
     private static bool IsName(string text) => text.Length is > 0 and <= 64 && text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');
 
-    /// <summary>Reads an address; without a port it has the usual one.</summary>
+    /// <summary>Parses <c>host</c> or <c>host:port</c>. The port defaults to 9100.</summary>
     public static bool TryParse(string text, out string host, out int port)
     {
         var colon = text.LastIndexOf(':');

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Stops the start: says for each key that is wrong, in one line, what it is, where it comes from and what is allowed.</summary>
+/// <summary>Reports invalid configuration. Each line gives the key, its source and the allowed values.</summary>
 internal sealed class ConfigurationException(ImmutableArray<string> lines) : Exception(string.Join('\n', lines))
 {
     public ConfigurationException(string line)
@@ -10,6 +10,6 @@ internal sealed class ConfigurationException(ImmutableArray<string> lines) : Exc
     {
     }
 
-    /// <summary>One line for each fault; none holds a secret.</summary>
+    /// <summary>One line per error. Secrets are never included.</summary>
     public ImmutableArray<string> Lines { get; } = lines;
 }

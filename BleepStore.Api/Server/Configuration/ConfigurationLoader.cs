@@ -3,25 +3,25 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
-/// Puts the sources together and reads every key: flag over <c>BLEEPSTORE__</c> variable over YAML over <c>ASPNETCORE_URLS</c> and
-/// <c>HTTP_PORTS</c> over default.
+/// Loads the configuration. In order of precedence: flags, <c>BLEEPSTORE__</c> environment variables, the YAML file, <c>ASPNETCORE_URLS</c> and
+/// <c>HTTP_PORTS</c>, and defaults.
 /// </summary>
 internal static class ConfigurationLoader
 {
-    /// <summary>Read from the working directory where no other file is named and it exists.</summary>
+    /// <summary>The file loaded from the working directory, if present, when none is specified.</summary>
     public const string DefaultFile = "bleepstore.yaml";
 
-    /// <summary>The options, all checked.</summary>
-    /// <param name="file">The configuration file; null for <see cref="DefaultFile"/> where it exists.</param>
+    /// <summary>Loads and validates the options from all sources.</summary>
+    /// <param name="file">The configuration file, or null for <see cref="DefaultFile"/>.</param>
     /// <param name="environment">Environment variables by name.</param>
-    /// <param name="flags">Values of the command line by path.</param>
-    /// <exception cref="ConfigurationException">Something is wrong: one line for each fault.</exception>
+    /// <param name="flags">Command-line overrides, keyed by path.</param>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     public static BleepStoreOptions Load(
         string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, SourcedValue> flags)
     {
         if (file is not null && !File.Exists(file))
         {
-            throw new ConfigurationException($"--config = {file}: there is no such file.");
+            throw new ConfigurationException($"--config = {file}: no such file.");
         }
 
         var builder = new ConfigurationBuilder();
@@ -38,9 +38,9 @@ internal static class ConfigurationLoader
         return Read(new SettingReader(configuration), environment);
     }
 
-    /// <summary>The options of these values alone: no file of the working directory and no variable of the process changes them.</summary>
+    /// <summary>Loads options from the given values only, ignoring files and environment variables.</summary>
     /// <param name="values">Values by path.</param>
-    /// <exception cref="ConfigurationException">Something is wrong: one line for each fault.</exception>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     public static BleepStoreOptions Load(IReadOnlyDictionary<string, SourcedValue> values)
     {
         var configuration = new ConfigurationBuilder().Add(new FixedSource(values)).Build();
@@ -71,7 +71,7 @@ internal static class ConfigurationLoader
         };
         if (cluster is not null)
         {
-            // A place in a pack of one machine means nothing on another.
+            // Packs are disabled in a cluster because a pack offset is valid on only one node.
             options = options with { Storage = options.Storage with { LocalPackThreshold = 0 } };
         }
 

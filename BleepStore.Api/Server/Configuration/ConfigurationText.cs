@@ -2,14 +2,14 @@ using System.Text;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Reads a configuration file as editors save it: UTF-8 with or without a byte order mark, UTF-16, UTF-32.</summary>
+/// <summary>Reads a configuration file encoded as UTF-8, UTF-16 or UTF-32.</summary>
 internal static class ConfigurationText
 {
     private const int MaxBytes = 1 << 20;
 
-    /// <summary>The file's text.</summary>
-    /// <exception cref="ConfigurationException">It is too large, or in an encoding that does not tell what its letters are.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Detects the file's encoding and returns its text.</summary>
+    /// <exception cref="ConfigurationException">The file is too large or cannot be decoded.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public static string Read(string path)
     {
         var content = ReadBytes(path);
@@ -24,7 +24,7 @@ internal static class ConfigurationText
         }
     }
 
-    // Piece by piece, for a pipe has no length.
+    // Read in chunks, because the path may be a pipe with no known length.
     private static ReadOnlySpan<byte> ReadBytes(string path)
     {
         using var file = File.OpenRead(path);
@@ -35,14 +35,14 @@ internal static class ConfigurationText
             content.Write(piece, 0, length);
             if (content.Length > MaxBytes)
             {
-                throw new ConfigurationException($"{path}: the file is larger than 1 MiB, which no configuration is.");
+                throw new ConfigurationException($"{path}: the file is larger than 1 MiB, the maximum for a configuration file.");
             }
         }
 
         return content.GetBuffer().AsSpan(0, (int)content.Length);
     }
 
-    // The first character of a configuration is ASCII, so that zeros beside it tell the encoding where no mark does.
+    // Without a BOM, infer the encoding from the zero bytes in the leading ASCII characters.
     private static (Encoding Encoding, int Mark) Detect(ReadOnlySpan<byte> content) => content switch
     {
         [0xEF, 0xBB, 0xBF, ..] => (new UTF8Encoding(false, throwOnInvalidBytes: true), 3),
@@ -59,13 +59,13 @@ internal static class ConfigurationText
     {
         if (encoding is not UTF8Encoding)
         {
-            return $"{path}: the file begins as {encoding.WebName} and does not go on so: save it as UTF-8.";
+            return $"{path}: the file looks like {encoding.WebName} but contains invalid data; save it as UTF-8.";
         }
 
         var before = content[..Math.Clamp(index, 0, content.Length)];
         var line = before.Count((byte)'\n') + 1;
         var column = Encoding.UTF8.GetCharCount(before[(before.LastIndexOf((byte)'\n') + 1)..]) + 1;
         return FormattableString.Invariant(
-            $"{path}:{line}: the character in column {column} is not UTF-8, as in files that were saved in Windows-1252 or Latin-1: save the file as UTF-8.");
+            $"{path}:{line}: the character in column {column} is not UTF-8 (possibly Windows-1252 or Latin-1); save the file as UTF-8.");
     }
 }

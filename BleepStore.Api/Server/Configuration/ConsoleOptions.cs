@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>console</c>: the web page for people.</summary>
+/// <summary>The <c>console</c> section, which configures the web console.</summary>
 internal sealed record ConsoleOptions
 {
     private static readonly SettingType<string?> Address = SettingTypes.OptionalText with
@@ -9,13 +9,13 @@ internal sealed record ConsoleOptions
         Allowed = "an address such as https://s3.example.com",
     };
 
-    /// <summary>False serves the admin API alone.</summary>
+    /// <summary>When false, the admin listener serves only the admin API.</summary>
     public required bool IsEnabled { get; init; }
 
-    /// <summary>Where browsers reach the console, when that is not the admin listener itself; without a slash at its end.</summary>
+    /// <summary>The console's public URL, without a trailing slash, if it differs from the admin listener.</summary>
     public required string? Url { get; init; }
 
-    /// <summary>Where browsers reach S3, when that is not its listener itself; without a slash at its end.</summary>
+    /// <summary>The public S3 URL, without a trailing slash, if it differs from the S3 listener.</summary>
     public required string? S3Url { get; init; }
 
     public static ConsoleOptions Read(SettingReader settings) => new()

@@ -5,16 +5,16 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>auth</c>: the root credential, further accounts and users, and which signatures are accepted.</summary>
+/// <summary>The <c>auth</c> section: root credentials, additional accounts and users, and accepted signature versions.</summary>
 internal sealed record CredentialOptions
 {
-    /// <summary>The access key that everybody knows; accepted on loopback only.</summary>
+    /// <summary>The well-known default access key, accepted only on loopback.</summary>
     public const string DefaultAccessKey = "bleepstore";
 
-    /// <summary>The secret that everybody knows; accepted on loopback only.</summary>
+    /// <summary>The well-known default secret key, accepted only on loopback.</summary>
     public const string DefaultSecretKey = "bleepstore-secret";
 
-    /// <summary>Access key of the root credential, and its account's canonical id and display name.</summary>
+    /// <summary>The root account's access key.</summary>
     public required string AccessKey { get; init; }
 
     public required string SecretKey { get; init; }
@@ -25,7 +25,7 @@ internal sealed record CredentialOptions
 
     public required SignatureV2Mode SignatureV2 { get; init; }
 
-    /// <summary>Hosts of OpenID Connect providers that may be asked over HTTP and at inner addresses.</summary>
+    /// <summary>OpenID Connect provider hosts that may use plain HTTP and private addresses.</summary>
     public required ImmutableArray<string> TrustedHosts { get; init; }
 
     public static CredentialOptions Read(SettingReader settings) => new()
@@ -45,10 +45,10 @@ internal sealed record CredentialOptions
     public override string ToString() => $"CredentialOptions {{ AccessKey = {AccessKey} }}";
 }
 
-/// <summary>One entry of <c>auth.users</c>: an account of its own, or a user of another account.</summary>
+/// <summary>An entry in <c>auth.users</c>: either a separate account or a user within an account.</summary>
 internal sealed record UserOptions
 {
-    /// <summary>Where the entry stands, for messages: <c>auth.users.0</c>.</summary>
+    /// <summary>The entry's configuration path, such as <c>auth.users.0</c>, for error messages.</summary>
     public required string Entry { get; init; }
 
     public required string AccessKey { get; init; }
@@ -62,10 +62,10 @@ internal sealed record UserOptions
 
     public required string? Email { get; init; }
 
-    /// <summary>Id of the account it is a user of, without rights until a policy gives them; null for an account of its own.</summary>
+    /// <summary>The account that the user belongs to, or null for a separate account. A user has no permissions until a policy grants them.</summary>
     public required string? Account { get; init; }
 
-    /// <summary>Policies of a user of another account, as JSON: written here, or in files that are named here.</summary>
+    /// <summary>The user's JSON policy documents, specified inline or loaded from files.</summary>
     public required ImmutableArray<string> Policies { get; init; }
 
     public static UserOptions Read(SettingReader settings, string entry)
@@ -107,9 +107,9 @@ internal sealed record UserOptions
         catch (Exception e) when (e is PolicyException or IOException or UnauthorizedAccessException or ArgumentException)
         {
             var reason = e is PolicyException policy ? policy.Explanation
-                : text.StartsWith("arn:", StringComparison.Ordinal) ? "A managed policy is attached to a user of a running server: bleepstore user policy attach."
+                : text.StartsWith("arn:", StringComparison.Ordinal) ? "To attach a managed policy, run bleepstore user policy attach."
                 : e.Message;
-            settings.Refuse(key, $"must be a policy in JSON, or the name of a file with one. {reason}");
+            settings.Refuse(key, $"must be a JSON policy or the path to a policy file. {reason}");
             return "";
         }
     }
@@ -117,7 +117,7 @@ internal sealed record UserOptions
     private static bool IsId(string text) => text.Length is > 0 and <= 128 && text.All(c => c is > ' ' and <= '~');
 }
 
-/// <summary>Access keys and secrets as settings.</summary>
+/// <summary>Setting types for access keys and secret keys.</summary>
 internal static class KeySettings
 {
     public static readonly SettingType<string> AccessKey = SettingTypes.TextWhere(AccessKeys.IsAccessKey, AccessKeys.AllowedAccessKeys);

@@ -2,7 +2,7 @@ using BleepStore.Api.Rules.Encryption;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>The rules between keys: each value may be right by itself and the whole still wrong.</summary>
+/// <summary>Validates constraints that involve more than one key.</summary>
 internal static class CrossChecks
 {
     public static void Check(BleepStoreOptions options, SettingReader settings)
@@ -19,10 +19,10 @@ internal static class CrossChecks
     {
         for (var index = 0; index < encryption.KmsKeys.Length; index++)
         {
-            // Found by its own name as whoever stands before it would be.
+            // Use the key ring's lookup so that equivalent spellings of an ID count as duplicates.
             if (new KmsKeyRing(encryption.KmsKeys[..index]).Find(encryption.KmsKeys[index].Id) is not null)
             {
-                settings.Refuse($"encryption.kms.keys.{index}.id", "names a key that stands above already.");
+                settings.Refuse($"encryption.kms.keys.{index}.id", "duplicates an earlier key.");
             }
         }
     }
@@ -39,7 +39,7 @@ internal static class CrossChecks
     {
         foreach (var domain in server.WebsiteDomains.Where(domain => server.Domains.Contains(domain, StringComparer.OrdinalIgnoreCase)))
         {
-            settings.Refuse("server.website_domains", $"must not name {domain}, which server.domains names: a host is either an S3 endpoint or a website.");
+            settings.Refuse("server.website_domains", $"must not include {domain}, which is also in server.domains. A host is either an S3 endpoint or a website.");
         }
     }
 
@@ -90,17 +90,17 @@ internal static class CrossChecks
             }
             else if (user.Account is null && !accounts.Add(user.Id))
             {
-                settings.Refuse($"{user.Entry}.id", $"is an account already; to add a user to it set account: {user.Id}.");
+                settings.Refuse($"{user.Entry}.id", $"is already an account; to add a user to it, set account: {user.Id}.");
             }
             else if (user.Email is not null && !emails.Add(user.Email))
             {
-                settings.Refuse($"{user.Entry}.email", "is used twice; an address must name one account.");
+                settings.Refuse($"{user.Entry}.email", "is used twice; each email address must be unique.");
             }
         }
 
         foreach (var user in auth.Users.Where(user => user.Account is null && !user.Policies.IsEmpty))
         {
-            settings.Refuse($"{user.Entry}.policies", "are for users of an account; an account of its own has all rights in it.");
+            settings.Refuse($"{user.Entry}.policies", "requires the account setting. Policies apply only to users; an account already has full access to its own resources.");
         }
 
         var names = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -109,13 +109,13 @@ internal static class CrossChecks
             var name = $"{user.Account}\n{user.Id}";
             if (!names.TryAdd(name, name) && names[name] != name)
             {
-                settings.Refuse($"{user.Entry}.id", "is the name of another user but for the case of its letters, which does not tell users apart.");
+                settings.Refuse($"{user.Entry}.id", "differs from another user's name only by case. User names are case-insensitive.");
             }
         }
 
         foreach (var user in auth.Users.Where(user => user.Account is not null && !accounts.Contains(user.Account)))
         {
-            settings.Refuse($"{user.Entry}.account", $"must be the id of an account of this file, such as {auth.AccessKey}.");
+            settings.Refuse($"{user.Entry}.account", $"must be the ID of a configured account, such as {auth.AccessKey}.");
         }
     }
 }

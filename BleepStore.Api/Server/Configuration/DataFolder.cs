@@ -1,11 +1,11 @@
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
-/// Where a store lies: a folder with <c>metadata.db</c> and <c>objects</c> below it (key <c>data</c>), unless other keys place them by themselves.
+/// Resolves paths under the data directory (the <c>data</c> key), such as <c>metadata.db</c> and <c>objects</c>. Each has its own override key.
 /// </summary>
 internal sealed class DataFolder
 {
-    /// <summary>Names the checkout that <c>dotnet run</c> builds and starts the server from.</summary>
+    /// <summary>The environment variable that holds the repository root when started by <c>dotnet run</c>.</summary>
     public const string CheckoutVariable = "BLEEPSTORE_CHECKOUT";
 
     private const string Key = "data";
@@ -24,7 +24,6 @@ internal sealed class DataFolder
     private readonly string _path;
     private readonly string? _notice;
 
-    /// <summary>Reads the key.</summary>
     public DataFolder(SettingReader settings, IReadOnlyDictionary<string, string> environment)
     {
         _settings = settings;
@@ -33,28 +32,24 @@ internal sealed class DataFolder
         (_path, _notice) = _checkout is null ? (path, null) : Locate(_checkout, path, IsSet ? Environment.CurrentDirectory : _checkout, HoldsStore);
     }
 
-    /// <summary>What to know of another folder with a store that could have been meant; null for nothing.</summary>
+    /// <summary>A warning that the store's location is ambiguous, or null.</summary>
     public string? Notice { get; private set; }
 
     private bool IsSet => _settings.OriginOf(Key) is not null;
 
-    /// <summary>The database file.</summary>
-    /// <param name="isUsed">False where metadata lies elsewhere than in files.</param>
+    /// <summary>Returns the path of the SQLite metadata database.</summary>
     public string ReadMetadataPath(bool isUsed) => Read(MetadataKey, DatabaseName, isUsed);
 
-    /// <summary>The directory of the blobs.</summary>
-    /// <param name="isUsed">False where bytes lie elsewhere than in files.</param>
+    /// <summary>Returns the root directory of the <c>local</c> storage backend.</summary>
     public string ReadObjectsPath(bool isUsed) => Read(ObjectsKey, ObjectsName, isUsed);
 
-    /// <summary>The database of the blobs.</summary>
-    /// <param name="isUsed">False where bytes lie elsewhere than in a database.</param>
+    /// <summary>Returns the database path of the <c>sqlite</c> storage backend.</summary>
     public string ReadBlobsPath(bool isUsed) => Read(BlobsKey, BlobsName, isUsed);
 
-    /// <summary>The directory of the engine <c>local</c>.</summary>
-    /// <param name="isUsed">False where metadata lies elsewhere.</param>
+    /// <summary>Returns the directory of the <c>local</c> metadata engine.</summary>
     public string ReadJournalPath(bool isUsed) => Read(JournalKey, JournalName, isUsed);
 
-    /// <summary>The directory of what a machine keeps as a member of a cluster.</summary>
+    /// <summary>Returns the directory for this node's cluster state.</summary>
     public string ReadClusterPath() => Path.GetFullPath(Read("cluster.data_dir", "cluster", isUsed: true));
 
     private string Read(string key, string name, bool isUsed)
@@ -74,28 +69,28 @@ internal sealed class DataFolder
 
         if (IsSet && Path.GetFullPath(path) != Path.GetFullPath(byFolder))
         {
-            _settings.Refuse(key, $"contradicts data = {_path} ({_settings.OriginOf(Key)}), by which it is {byFolder}; leave out one of the two.");
+            _settings.Refuse(key, $"conflicts with data = {_path} ({_settings.OriginOf(Key)}), which implies {byFolder}; remove one of the two settings.");
         }
 
         return _checkout is null ? path : Locate(_checkout, path, Environment.CurrentDirectory, Path.Exists).Path;
     }
 
     /// <summary>
-    /// A store may lie below the project's own folder, which <c>dotnet run</c> makes the working directory unless it is told another. It is opened
-    /// there, for an empty one in its place would look like a loss.
+    /// Falls back to an existing store under the project directory, which <c>dotnet run</c> may have used as its working directory. Creating an empty
+    /// store instead would look like data loss.
     /// </summary>
     private static (string Path, string? Notice) Locate(string checkout, string path, string start, Func<string, bool> isThere)
     {
         var here = Path.GetFullPath(path, start);
         var inProject = Path.GetFullPath(path, Path.Join(checkout, "BleepStore.Api"));
         return here == inProject || !isThere(inProject) ? (here, null)
-            : isThere(here) ? (here, $"there are two stores: {here} is opened, {inProject} is not. To open that one, give --data {inProject}.")
-            : (inProject, $"the store in {inProject} is opened. New stores lie in {here}: move that folder there while no server runs.");
+            : isThere(here) ? (here, $"found two stores: using {here} and ignoring {inProject}. To use the other store, pass --data {inProject}.")
+            : (inProject, $"using the existing store in {inProject}. The expected location is {here}; stop the server and move the directory there.");
     }
 
     private static bool HoldsStore(string folder) => File.Exists(Path.Join(folder, DatabaseName)) || Directory.Exists(Path.Join(folder, ObjectsName));
 
-    // A shell replaces the tilde only where it begins a word, and never within a file.
+    // The shell does not expand a tilde in --data=~/x or in a configuration file.
     private static string InHome(string path)
         => path == "~" || path.StartsWith("~/", StringComparison.Ordinal)
             ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[1..])

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Durations as they stand in configuration: a whole number and one of the units ms, s, m, h and d.</summary>
+/// <summary>Parses and formats durations: an integer followed by ms, s, m, h or d.</summary>
 internal static class Durations
 {
     private static readonly (string Unit, TimeSpan Length)[] Units =
@@ -16,7 +16,7 @@ internal static class Durations
 
     private static readonly TimeSpan Longest = TimeSpan.FromDays(36_500);
 
-    /// <summary>Reads <c>500ms</c>, <c>10s</c>, <c>7d</c>; only zero may stand without a unit.</summary>
+    /// <summary>Parses values such as <c>500ms</c>, <c>10s</c> and <c>7d</c>. Only zero may omit the unit.</summary>
     public static bool TryParse(string text, out TimeSpan value)
     {
         value = TimeSpan.Zero;
@@ -40,7 +40,7 @@ internal static class Durations
         return false;
     }
 
-    /// <summary>As <see cref="TryParse"/>, and a bare number is seconds.</summary>
+    /// <summary>Like <see cref="TryParse"/>, but treats a number without a unit as seconds.</summary>
     public static bool TryParseOrSeconds(string text, out TimeSpan value)
         => TryParse(text, out value) || TryParse(text.Trim() + "s", out value);
 

@@ -3,7 +3,7 @@ using BleepStore.Api.Rules.Encryption;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Whether objects are encrypted that neither their request nor their bucket says anything about.</summary>
+/// <summary>The encryption applied when neither the request nor the bucket specifies any.</summary>
 internal enum DefaultEncryption
 {
     None,
@@ -13,16 +13,15 @@ internal enum DefaultEncryption
 /// <summary>Section <c>encryption</c>: the root key, and the encryption of objects at rest.</summary>
 internal sealed record EncryptionOptions
 {
-    /// <summary>File with the root key; null for <c>root.key</c> beside the metadata.</summary>
+    /// <summary>The root key file, or null for <c>root.key</c> next to the metadata database.</summary>
     public required string? RootKeyFile { get; init; }
 
-    /// <summary>What happens to bytes that nobody says anything about.</summary>
     public required DefaultEncryption Default { get; init; }
 
-    /// <summary>True to take keys of customers over plain HTTP, where whoever listens learns them.</summary>
+    /// <summary>Allows SSE-C over plain HTTP, which exposes customer keys to eavesdroppers.</summary>
     public required bool AllowCustomerKeysOverHttp { get; init; }
 
-    /// <summary>The keys of SSE-KMS; the first one is that of requests which name none.</summary>
+    /// <summary>The SSE-KMS keys. The first is the default.</summary>
     public required ImmutableArray<KmsKey> KmsKeys { get; init; }
 
     public static EncryptionOptions Read(SettingReader settings) => new()
@@ -34,7 +33,6 @@ internal sealed record EncryptionOptions
         KmsKeys = [.. settings.Entries("encryption.kms.keys").Select(entry => ReadKey(settings, entry)).OfType<KmsKey>()],
     };
 
-    /// <summary>What the S3 layer needs of it.</summary>
     public EncryptionSettings ToSettings() => new(new KmsKeyRing(KmsKeys), Default == DefaultEncryption.SseS3, AllowCustomerKeysOverHttp);
 
     private static KmsKey? ReadKey(SettingReader settings, string entry)

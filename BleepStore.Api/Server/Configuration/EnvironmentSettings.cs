@@ -2,13 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>
-/// Reads settings from the environment: <c>BLEEPSTORE__SECTION__KEY</c> for every key, and, below the file, the addresses that ASP.NET Core's
-/// own variables give.
-/// </summary>
+/// <summary>Reads <c>BLEEPSTORE__SECTION__KEY</c> environment variables and the standard ASP.NET Core address variables.</summary>
 internal static class EnvironmentSettings
 {
-    /// <summary>Begins the name of every variable that sets a key; two underscores stand between sections.</summary>
+    /// <summary>The prefix of configuration variables. Double underscores separate sections.</summary>
     public const string Prefix = "BLEEPSTORE__";
 
     private static readonly string[] PortVariables = ["ASPNETCORE_HTTP_PORTS", "HTTP_PORTS"];
@@ -28,7 +25,7 @@ internal static class EnvironmentSettings
         return values;
     }
 
-    /// <summary>Host and port of <c>ASPNETCORE_URLS</c>, else a port of <c>HTTP_PORTS</c> on all interfaces, else nothing.</summary>
+    /// <summary>Reads the host and port from <c>ASPNETCORE_URLS</c>, falling back to <c>HTTP_PORTS</c> on all interfaces.</summary>
     public static IReadOnlyDictionary<string, SourcedValue> ReadAddresses(IReadOnlyDictionary<string, string> environment)
     {
         var values = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
@@ -67,7 +64,7 @@ internal static class EnvironmentSettings
 
     private static (string Host, string Port) Split(string url)
     {
-        // '+' and '*' are Kestrel's wildcards and no host that Uri would take.
+        // Uri cannot parse Kestrel's '+' and '*' wildcard hosts.
         var usable = url.Replace("://+", "://0.0.0.0", StringComparison.Ordinal).Replace("://*", "://0.0.0.0", StringComparison.Ordinal);
         return Uri.TryCreate(usable, UriKind.Absolute, out var parsed)
             ? (parsed.DnsSafeHost, parsed.Port.ToString(CultureInfo.InvariantCulture))

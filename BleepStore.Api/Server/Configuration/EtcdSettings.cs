@@ -6,15 +6,13 @@ using BleepStore.Metadata.Etcd;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>An etcd that somebody runs, as sections <c>metadata.etcd</c> and <c>cluster.etcd</c> name it.</summary>
+/// <summary>Reads connection settings for an external etcd from <c>metadata.etcd</c> or <c>cluster.etcd</c>.</summary>
 internal static class EtcdSettings
 {
     private static readonly SettingType<string> Url = SettingTypes.TextWhere(IsUrl, "a URL such as http://10.0.0.1:2379");
 
-    /// <summary>Reads a section; null where it names no member.</summary>
-    /// <param name="settings">The configuration.</param>
-    /// <param name="section">The section.</param>
-    /// <param name="prefix">What keys begin with, if nothing else is said.</param>
+    /// <summary>Returns null if the section lists no endpoints.</summary>
+    /// <param name="prefix">The default key prefix.</param>
     public static EtcdOptions? Read(SettingReader settings, string section, string prefix)
     {
         ImmutableArray<Uri> endpoints = [.. settings.ReadList(section + ".endpoints", Url).Where(IsUrl).Select(static text => new Uri(text))];
@@ -28,7 +26,7 @@ internal static class EtcdSettings
         return endpoints.IsEmpty ? null : Make(settings, section, endpoints, prefix, name is null ? null : new EtcdUser(name, password ?? ""), files);
     }
 
-    // In methods of their own, so that servers without an etcd do not load what TLS needs.
+    // Separate methods avoid loading the TLS assemblies when etcd is not configured.
     private static EtcdOptions Make(SettingReader settings, string section, ImmutableArray<Uri> endpoints, string prefix, EtcdUser? user, TlsFiles files)
         => new(endpoints, prefix, files is { Authority: null, Certificate: null } ? null : Load(settings, section, files), user);
 
@@ -55,7 +53,7 @@ internal static class EtcdSettings
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            settings.Refuse(key, $"must be a PEM file{(key.EndsWith(".cert_file", StringComparison.Ordinal) ? ", with its private key there or in key_file" : "")} ({e.Message}).");
+            settings.Refuse(key, $"must be a PEM file{(key.EndsWith(".cert_file", StringComparison.Ordinal) ? ", with the private key in the same file or in key_file" : "")} ({e.Message}).");
         }
     }
 

@@ -1,9 +1,9 @@
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>One value and where it was written.</summary>
+/// <summary>A configuration value and its source.</summary>
 internal readonly record struct SourcedValue(string Value, string Origin);
 
-/// <summary>A configuration source of values that are known when it is made: the environment, the command line.</summary>
+/// <summary>An in-memory configuration source for environment variables and command-line flags.</summary>
 internal sealed class FixedSource(IReadOnlyDictionary<string, SourcedValue> values) : IConfigurationSource
 {
     public IConfigurationProvider Build(IConfigurationBuilder builder) => new Provider(values);

@@ -2,16 +2,14 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>storage.gcp</c>: which bucket of Google Cloud Storage keeps the bytes.</summary>
-/// <param name="Bucket">The bucket; null where none is named.</param>
-/// <param name="Prefix">What the names of all objects begin with.</param>
-/// <param name="CredentialsFile">Null for the file of the environment.</param>
-/// <param name="EndpointUrl">Another server than Google's, which is asked without credentials unless a file is named.</param>
+/// <summary>The <c>storage.gcp</c> section: stores object data in Google Cloud Storage.</summary>
+/// <param name="Prefix">The prefix for all object names.</param>
+/// <param name="CredentialsFile">The credentials file, or null to locate it from the environment.</param>
+/// <param name="EndpointUrl">A custom endpoint. Requests to it are anonymous unless a credentials file is specified.</param>
 internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? CredentialsFile, string? EndpointUrl)
 {
     private const string FileVariable = "GOOGLE_APPLICATION_CREDENTIALS";
 
-    /// <summary>What objects there are named by.</summary>
     public ObjectNaming Naming { get; init; }
 
     public static GcpStorageOptions Read(SettingReader settings, bool isUsed)
@@ -24,11 +22,11 @@ internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? 
         {
             Naming = StorageOptions.ReadNaming(settings, "storage.gcp.naming"),
         };
-        // Only who makes buckets needs one.
+        // Ignored: a project is needed only to create buckets.
         settings.AcceptKey("storage.gcp.project");
         if (isUsed && options.Bucket is null)
         {
-            settings.Refuse("storage.gcp.bucket", "must name a bucket where storage.backend is gcp.");
+            settings.Refuse("storage.gcp.bucket", "is required when storage.backend is gcp.");
         }
 
         return options;
@@ -37,10 +35,12 @@ internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? 
     /// <summary>See <see cref="FindCredentialsFile(string?, bool, IReadOnlyDictionary{string, string})"/>.</summary>
     public string? FindCredentialsFile(IReadOnlyDictionary<string, string> environment) => FindCredentialsFile(CredentialsFile, isGoogle: EndpointUrl is null, environment);
 
-    /// <summary>The file that is named, by the variable of all Google clients, or that <c>gcloud auth application-default login</c> wrote; null for none.</summary>
-    /// <param name="file">What the configuration names.</param>
-    /// <param name="isGoogle">False for another server, which is asked without credentials unless a file is named.</param>
-    /// <param name="environment">The variables.</param>
+    /// <summary>
+    /// Returns the configured file, <c>GOOGLE_APPLICATION_CREDENTIALS</c>, or the gcloud application default credentials, in that order. Null if none
+    /// is found.
+    /// </summary>
+    /// <param name="file">The configured path, if any.</param>
+    /// <param name="isGoogle">False for a custom endpoint, which must not receive the gcloud default credentials.</param>
     public static string? FindCredentialsFile(string? file, bool isGoogle, IReadOnlyDictionary<string, string> environment)
     {
         if ((file ?? environment.GetValueOrDefault(FileVariable)) is { Length: > 0 } named)
@@ -53,6 +53,5 @@ internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? 
         return isGoogle && File.Exists(written) ? written : null;
     }
 
-    /// <summary>The place as people name it.</summary>
     public override string ToString() => $"gs://{Bucket}/{Prefix}".TrimEnd('/');
 }

@@ -3,10 +3,10 @@ using System.Net.Sockets;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>What a configured host stands for.</summary>
+/// <summary>Resolves a configured host to listen addresses.</summary>
 internal static class ListenAddress
 {
-    /// <summary>All addresses that a host stands for.</summary>
+    /// <summary>Resolves a wildcard, IP address or host name.</summary>
     /// <exception cref="SocketException">The name is unknown.</exception>
     public static IPAddress[] Resolve(string host) => host switch
     {
@@ -16,7 +16,7 @@ internal static class ListenAddress
         _ => Dns.GetHostAddresses(host),
     };
 
-    /// <summary>True when only this machine can reach it. A name that cannot be resolved is not.</summary>
+    /// <summary>Returns true if the host resolves only to loopback addresses, and false if it cannot be resolved.</summary>
     public static bool IsLoopback(string host)
     {
         try
@@ -29,7 +29,7 @@ internal static class ListenAddress
         }
     }
 
-    // A kernel may know IPv6 and still have no address of it, as in many containers.
+    // Many containers have IPv6 kernel support but no IPv6 address.
     private static bool CanBind(IPAddress address)
     {
         try

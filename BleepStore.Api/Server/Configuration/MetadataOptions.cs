@@ -2,7 +2,7 @@ using BleepStore.Cluster;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Which engine keeps the metadata.</summary>
+/// <summary>The supported metadata engines.</summary>
 internal enum MetadataEngine
 {
     Sqlite,
@@ -20,31 +20,25 @@ internal sealed record MetadataOptions
 {
     public required MetadataEngine Engine { get; init; }
 
-    /// <summary>The database file.</summary>
     public required string SqlitePath { get; init; }
 
-    /// <summary>The folder of the engine <c>local</c>.</summary>
+    /// <summary>The directory of the <c>local</c> engine.</summary>
     public string LocalRoot { get; init; } = "";
 
-    /// <summary>The database of the engine <c>postgres</c>.</summary>
     public PostgresOptions Postgres { get; init; } = new(ConnectionString: null, Schema: "");
 
-    /// <summary>The table of the engine <c>dynamodb</c>.</summary>
     public DynamoDbOptions DynamoDb { get; init; } = new(Table: "", Region: null, EndpointUrl: null);
 
-    /// <summary>The collection of the engine <c>firestore</c>.</summary>
     public FirestoreMetadataOptions Firestore { get; init; } = new(Project: null, Database: "", Collection: "", CredentialsFile: null);
 
-    /// <summary>The container of the engine <c>cosmos</c>.</summary>
     public CosmosDbOptions Cosmos { get; init; } = new(ConnectionString: null, Database: "", Container: "");
 
-    /// <summary>The cluster of the engine <c>etcd</c>.</summary>
     public EtcdMetadataOptions Etcd { get; init; } = new(Place: null, Cluster: null);
 
-    /// <summary>True where the engine keeps its rows on a disk of this machine.</summary>
+    /// <summary>Whether the engine stores metadata on a local disk.</summary>
     public bool IsOnDisk => Engine is MetadataEngine.Sqlite or MetadataEngine.Local;
 
-    /// <summary>The folder on a disk of this machine that holds the metadata; null where it lies elsewhere.</summary>
+    /// <summary>The local metadata directory, or null for other engines.</summary>
     public string? Directory => Engine switch
     {
         MetadataEngine.Sqlite => Path.GetDirectoryName(Path.GetFullPath(SqlitePath)),
@@ -52,7 +46,7 @@ internal sealed record MetadataOptions
         _ => null,
     };
 
-    /// <summary>How people name the place of the metadata; names no secret.</summary>
+    /// <summary>The metadata location for display. Contains no secrets.</summary>
     public string Place => Engine switch
     {
         MetadataEngine.Sqlite => Path.GetFullPath(SqlitePath),
@@ -81,13 +75,13 @@ internal sealed record MetadataOptions
                 ("etcd", MetadataEngine.Etcd)));
         if (cluster is not null && engine != MetadataEngine.Etcd)
         {
-            settings.Refuse("metadata.engine", "must be left out in a cluster, which keeps the metadata by itself.");
+            settings.Refuse("metadata.engine", "must be omitted in a cluster, which manages its own metadata.");
         }
 
-        // What other products call their own replication; files with its keys can be shared.
+        // Ignored, for compatibility with other implementations' configuration files.
         settings.Accept("metadata.raft");
 
-        // The journal is always written anew at a start.
+        // Ignored: the journal is always compacted at startup.
         settings.AcceptKey("metadata.local.compact_on_startup");
         return new MetadataOptions
         {

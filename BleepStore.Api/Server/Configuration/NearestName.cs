@@ -1,15 +1,15 @@
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Finds the name that a user who mistyped probably meant.</summary>
+/// <summary>Suggests corrections for misspelled names.</summary>
 internal static class NearestName
 {
     private const int MaxEdits = 3;
 
-    /// <summary>"; did you mean X?", or "." when no name is near.</summary>
+    /// <summary>Returns "; did you mean X?", or "." if there is no close match.</summary>
     public static string Suggestion(string written, IEnumerable<string> names)
         => Find(written, names) is { } nearest ? $"; did you mean {nearest.Replace(".*", "[]", StringComparison.Ordinal)}?" : ".";
 
-    /// <summary>The nearest name; null when none is near.</summary>
+    /// <summary>Returns the closest name, or null if there is no close match.</summary>
     public static string? Find(string written, IEnumerable<string> names)
     {
         string? nearest = null;
@@ -27,7 +27,7 @@ internal static class NearestName
         return nearest;
     }
 
-    // A right key in the wrong section is as near as one wrong letter; "enabled" could stand in any.
+    // A valid key in the wrong section counts as one edit. "enabled" is too common to be a useful match.
     private static bool SameLastPart(string written, string name)
         => name.Split('.')[^1] is { Length: > 4 } last and not "enabled" && written.Split('.')[^1] == last;
 

@@ -3,19 +3,19 @@ using System.Net.Sockets;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Addresses and networks as people write them: <c>10.0.0.7</c>, <c>10.0.0.0/8</c>, <c>fd00::/8</c>, <c>::ffff:10.0.0.0/104</c>.</summary>
+/// <summary>Parses IP addresses and CIDR ranges, such as <c>10.0.0.7</c>, <c>10.0.0.0/8</c> and <c>::ffff:10.0.0.0/104</c>.</summary>
 internal static class NetworkAddress
 {
     private const int MappedPrefix = 96;
 
-    /// <summary>Reads an address, which is a network of one, or a network; bits below its prefix do not matter.</summary>
+    /// <summary>Parses a range, ignoring host bits. A plain address becomes a single-host range.</summary>
     public static bool TryParse(string text, out IPNetwork network)
     {
         network = default;
         var slash = text.IndexOf('/', StringComparison.Ordinal);
         var host = slash < 0 ? text : text[..slash];
 
-        // The parser also takes 10 and 10.1, which would be 0.0.0.10 and 10.0.0.1.
+        // Reject shorthand that IPAddress accepts, such as 10 (0.0.0.10) and 10.1 (10.0.0.1).
         if (!IPAddress.TryParse(host, out var address) || (address.AddressFamily == AddressFamily.InterNetwork && host.Count(c => c == '.') != 3))
         {
             return false;
@@ -37,7 +37,7 @@ internal static class NetworkAddress
         return true;
     }
 
-    /// <summary>The same address in the form that everything compares: IPv4 where it is one, without the interface it came in on.</summary>
+    /// <summary>Normalizes an address for comparison by unmapping IPv4 and removing the IPv6 scope ID.</summary>
     public static IPAddress Plain(IPAddress address)
         => address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
             : address.AddressFamily == AddressFamily.InterNetworkV6 && address.ScopeId != 0 ? new IPAddress(address.GetAddressBytes())

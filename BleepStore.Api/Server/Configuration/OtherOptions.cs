@@ -6,10 +6,10 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>Section <c>limits</c>.</summary>
 internal sealed record LimitsOptions
 {
-    /// <summary>How long after its last part an open upload is aborted; zero for never.</summary>
+    /// <summary>The idle time after which a multipart upload is aborted. Zero disables expiry.</summary>
     public required TimeSpan UploadLease { get; init; }
 
-    /// <summary>Connections of S3 that may be open at once, over all its addresses; 0 for no bound but the system's.</summary>
+    /// <summary>The maximum number of S3 connections across all addresses. Zero applies only the system limit.</summary>
     public required int MaxConnections { get; init; }
 
     public static LimitsOptions Read(SettingReader settings) => new()
@@ -46,13 +46,13 @@ internal static class BackupSection
 /// <summary>Section <c>observability</c>.</summary>
 internal sealed record ObservabilityOptions
 {
-    /// <summary>False makes <c>/metrics</c> a 404 and costs nothing.</summary>
+    /// <summary>When false, metrics are not collected and <c>/metrics</c> returns 404.</summary>
     public required bool Metrics { get; init; }
 
-    /// <summary>True lets anybody scrape, also from other machines.</summary>
+    /// <summary>Allows unauthenticated scraping from remote hosts.</summary>
     public required bool MetricsPublic { get; init; }
 
-    /// <summary>False leaves <c>/health</c> with no details and the probes without an answer.</summary>
+    /// <summary>When false, <c>/health</c> omits details and the probe endpoints are disabled.</summary>
     public required bool HealthCheck { get; init; }
 
     public static ObservabilityOptions Read(SettingReader settings) => new()
@@ -77,10 +77,10 @@ internal sealed record LoggingOptions
 
     public required LogFormat Format { get; init; }
 
-    /// <summary>True writes one line for each request.</summary>
+    /// <summary>Whether to log every request.</summary>
     public required bool AccessLog { get; init; }
 
-    /// <summary>How often the access logs of buckets are written to their target buckets.</summary>
+    /// <summary>How often bucket access logs are delivered to their target buckets.</summary>
     public required TimeSpan DeliveryInterval { get; init; }
 
     private static readonly SettingType<TimeSpan> DeliveryIntervals = new(TryInterval, "a duration from 100ms to 1d, such as 5m", Durations.Format);

@@ -3,16 +3,16 @@ using System.Text;
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
-/// Puts environment variables into a value of the configuration file, written as in Compose files: <c>${NAME}</c>, <c>${NAME:-default}</c>,
-/// <c>${NAME:?message}</c>, <c>${NAME:+other}</c>, the same without the colon, and <c>$${</c> for that text itself. What a variable holds is text, and so is
-/// every other dollar sign: secrets have them.
+/// Expands environment variables using Docker Compose syntax: <c>${NAME}</c>, <c>${NAME:-default}</c>, <c>${NAME:?message}</c> and
+/// <c>${NAME:+other}</c>, with or without the colon. <c>$${</c> escapes a placeholder. Substituted values and other dollar signs are literal, because
+/// secrets may contain them.
 /// </summary>
 /// <param name="variables">Environment variables by name.</param>
 internal sealed class Placeholders(IReadOnlyDictionary<string, string> variables)
 {
     private const int MaxDepth = 8;
 
-    /// <summary>The text with its variables put in, or else what is wrong with it, which shows names and no values.</summary>
+    /// <summary>Returns the expanded text or an error. Errors never include variable values.</summary>
     public (string Text, string? Fault) Expand(string text)
     {
         if (!text.Contains('$', StringComparison.Ordinal))
@@ -106,11 +106,11 @@ internal sealed class Placeholders(IReadOnlyDictionary<string, string> variables
         }
     }
 
-    private static string Malformed => "has ${ without the name of a variable and a closing brace behind it; write ${NAME}, or $${ for the text itself.";
+    private static string Malformed => "has a malformed placeholder; write ${NAME}, or $${ for a literal ${.";
 
     private static string NotSet(string name) => $"the variable {name} is not set; set it, give a default (${{{name}:-default}}), or write $$ for a dollar sign.";
 
-    // Without braces a variable counts only where it is the whole value or begins a path: a dollar sign within a secret is one.
+    // $NAME without braces is expanded only as the whole value or the start of a path, so dollar signs in secrets stay literal.
     private static string LeadingName(ReadOnlySpan<char> text)
     {
         if (text is not ['$', .. var behind])
@@ -133,7 +133,7 @@ internal sealed class Placeholders(IReadOnlyDictionary<string, string> variables
         return text[..length];
     }
 
-    /// <summary>Where the brace closes that the text begins with; -1 for nowhere.</summary>
+    /// <summary>Returns the index of the matching closing brace, or -1.</summary>
     private static int EndOf(ReadOnlySpan<char> text)
     {
         var open = 0;

@@ -4,13 +4,13 @@ using BleepStore.Events.Dispatch;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>queue</c>: who is told of events.</summary>
+/// <summary>Reads the <c>queue</c> section, which configures event targets.</summary>
 internal static class QueueOptions
 {
-    /// <summary>Name of the target that is told of everything.</summary>
+    /// <summary>The name of the target that receives all events.</summary>
     private const string All = "queue";
 
-    /// <summary>Keys of a backend that say how its consumers work, in files that they share with the server.</summary>
+    /// <summary>Consumer-only keys, which are ignored so that consumers can share the server's configuration file.</summary>
     private static readonly string[] OfConsumers =
         ["consumer_group", "consumer_name", "block_timeout_ms", "batch_size", "prefetch_count", "partitions", "replication_factor", "auto_commit"];
 
@@ -31,14 +31,14 @@ internal static class QueueOptions
 
         if (targets.Count == 0)
         {
-            // Files that only carry the keys of a queue can be shared.
+            // Ignore the other queue keys when no target is configured.
             settings.Accept("queue");
             return DeliverySettings.None;
         }
 
         foreach (var twice in targets.GroupBy(target => target.Name, StringComparer.Ordinal).Where(group => group.Key.Length > 0 && group.Count() > 1))
         {
-            settings.Refuse("queue.targets", twice.Key == All ? $"must have no entry named {All}, which is the one of queue.backend." : $"must have one entry named {twice.Key}.");
+            settings.Refuse("queue.targets", twice.Key == All ? $"must not use the name {All}, which is reserved for queue.backend." : $"has more than one entry named {twice.Key}.");
         }
 
         return new DeliverySettings([.. targets], isEnabled ? All : null, ReadDispatch(settings)) { Consistency = consistency, UsesCloudEvents = usesCloudEvents };
@@ -76,7 +76,7 @@ internal static class QueueOptions
         var name = settings.Read(entry + ".name", "", SettingTypes.TextWhere(IsName, "up to 80 letters, digits, hyphens, underscores and dots"));
         if (name.Length == 0 && settings.OriginOf(entry + ".name") is null)
         {
-            settings.Refuse(entry + ".name", "must be set: configurations of buckets name it, as in arn:aws:sqs:us-east-1:000000000000:NAME.");
+            settings.Refuse(entry + ".name", "must be set. Bucket notifications refer to the target by name, as in arn:aws:sqs:us-east-1:000000000000:NAME.");
         }
 
         return (name, ReadSink(settings, environment, ReadKind(settings, entry + ".type", ""), entry));
@@ -93,7 +93,7 @@ internal static class QueueOptions
         var kind = EventSinks.Find(name);
         if (kind?.Missing is { } why)
         {
-            settings.Refuse(key, $"is not there. {why}");
+            settings.Refuse(key, $"is not available. {why}");
         }
 
         return kind;
@@ -104,7 +104,7 @@ internal static class QueueOptions
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var setting in kind?.Settings ?? [])
         {
-            // Where Aspire and others write the addresses of servers.
+            // Fall back to the standard connection string variable, which Aspire sets.
             var fallback = setting == kind!.Settings[0] && environment.TryGetValue("ConnectionStrings__" + kind.Name, out var address) ? address : setting.Default;
             var key = $"{section}.{setting.Name}";
             var value = settings.Read(key, fallback ?? "", SettingTypes.TextWhere(setting.IsValid, setting.Allowed), setting.IsSecret);
@@ -118,7 +118,7 @@ internal static class QueueOptions
             }
         }
 
-        return () => (kind ?? throw new InvalidOperationException("A faulty configuration starts nothing.")).Create(new SinkSettings(values));
+        return () => (kind ?? throw new InvalidOperationException("Cannot create an event sink from an invalid configuration.")).Create(new SinkSettings(values));
     }
 
     private static bool IsName(string text)

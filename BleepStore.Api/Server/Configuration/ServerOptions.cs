@@ -3,10 +3,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>server</c>: where the store listens and how it behaves towards clients.</summary>
+/// <summary>The <c>server</c> section: listeners and request handling.</summary>
 internal sealed record ServerOptions
 {
-    /// <summary>IP address, <c>localhost</c>, <c>*</c> or a host name of this machine.</summary>
+    /// <summary>An IP address, <c>localhost</c>, <c>*</c> or a local host name.</summary>
     public required string Host { get; init; }
 
     /// <summary>0 for any free port.</summary>
@@ -14,16 +14,16 @@ internal sealed record ServerOptions
 
     public required string Region { get; init; }
 
-    /// <summary>Domains below which a bucket may stand in the host name.</summary>
+    /// <summary>Base domains for virtual-hosted-style requests.</summary>
     public required ImmutableArray<string> Domains { get; init; }
 
-    /// <summary>Domains below which a bucket in the host name is served as a website.</summary>
+    /// <summary>Base domains for website endpoints.</summary>
     public required ImmutableArray<string> WebsiteDomains { get; init; }
 
-    /// <summary>Origins of pages that may use buckets without CORS rules of their own; none for no page.</summary>
+    /// <summary>Origins allowed on buckets that have no CORS configuration.</summary>
     public required ImmutableArray<string> CorsDefaultOrigins { get; init; }
 
-    /// <summary>Addresses and networks of proxies whose forwarded headers count.</summary>
+    /// <summary>Addresses and CIDR ranges of proxies whose forwarding headers are trusted.</summary>
     public ImmutableArray<string> TrustedProxies { get; init; } = [];
 
     public required string AdminHost { get; init; }
@@ -34,7 +34,7 @@ internal sealed record ServerOptions
     /// <summary>Bearer token for the admin API and metrics; null for none.</summary>
     public required string? AdminToken { get; init; }
 
-    /// <summary>Largest body of one PUT or part, in bytes.</summary>
+    /// <summary>The maximum size of a single PUT or part, in bytes.</summary>
     public required long MaxObjectSize { get; init; }
 
     /// <summary>PEM file with the certificate and its chain; null for plain HTTP.</summary>
@@ -43,16 +43,15 @@ internal sealed record ServerOptions
     /// <summary>PEM file with the certificate's private key.</summary>
     public required string? TlsKey { get; init; }
 
-    /// <summary>How long requests in flight may take once the drain is over.</summary>
+    /// <summary>How long to wait for in-flight requests after the drain delay.</summary>
     public required TimeSpan ShutdownTimeout { get; init; }
 
-    /// <summary>How long the server still serves while it already says that it is not ready.</summary>
+    /// <summary>How long the server keeps accepting requests after it reports not ready.</summary>
     public required TimeSpan DrainDelay { get; init; }
 
-    /// <summary>Buckets that are created for the root account at each start where they are missing.</summary>
+    /// <summary>Buckets to create for the root account at startup if they do not exist.</summary>
     public required ImmutableArray<string> Buckets { get; init; }
 
-    /// <summary>True when connections are encrypted.</summary>
     public bool IsTls => TlsCertificate is not null;
 
     public static ServerOptions Read(SettingReader settings) => new()

@@ -2,17 +2,14 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>A key with the value that is in force.</summary>
-/// <param name="Key">Dots between its sections, as in the documents.</param>
-/// <param name="Value">As a user would write it; never shown where <paramref name="IsSecret"/>.</param>
-/// <param name="Origin">Where it was written; null for the default.</param>
+/// <summary>A configuration key and its effective value.</summary>
+/// <param name="Key">The dot-separated key.</param>
+/// <param name="Value">The formatted value.</param>
+/// <param name="Origin">The value's source, or null for the default.</param>
 /// <param name="IsSecret">True when the value must not be shown.</param>
 internal sealed record EffectiveSetting(string Key, string Value, string? Origin, bool IsSecret);
 
-/// <summary>
-/// Reads keys out of the layered configuration, collecting what is wrong instead of stopping at the first fault. Asking for a key is what
-/// makes it known: whatever nobody asked for is reported as unknown.
-/// </summary>
+/// <summary>Reads typed values from the configuration and collects all errors. Keys that are set but never read are reported as unknown.</summary>
 internal sealed class SettingReader(IConfigurationRoot configuration)
 {
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
@@ -20,16 +17,15 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly List<string> _errors = [];
     private readonly List<EffectiveSetting> _effective = [];
 
-    /// <summary>Every key that was asked for, with the value in force.</summary>
+    /// <summary>The effective value of every key read so far.</summary>
     public ImmutableArray<EffectiveSetting> Effective => [.. _effective];
 
-    /// <summary>Every key that was asked for, <c>*</c> for numbers of entries.</summary>
+    /// <summary>Every key read so far, with list indexes replaced by <c>*</c>.</summary>
     public IReadOnlyCollection<string> Known => _known;
 
-    /// <summary>One line for each fault found so far.</summary>
     public IReadOnlyList<string> Errors => _errors;
 
-    /// <summary>The value of a key, or <paramref name="fallback"/> where it is not set or faulty.</summary>
+    /// <summary>Returns a key's value, or <paramref name="fallback"/> if it is missing or invalid.</summary>
     public T Read<T>(string key, T fallback, SettingType<T> type, bool isSecret = false)
     {
         _known.Add(Pattern(key));
@@ -50,7 +46,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         return value;
     }
 
-    /// <summary>A list of texts: a YAML list, numbered variables, or one text with commas.</summary>
+    /// <summary>Reads a list from a YAML sequence, indexed environment variables or a comma-separated string.</summary>
     public ImmutableArray<string> ReadList(string key, SettingType<string> type)
     {
         _known.Add(key);
@@ -73,14 +69,14 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         static string[] Split(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     }
 
-    /// <summary>The keys of the entries of a list of maps, in order: <c>auth.users.0</c>, <c>auth.users.1</c>.</summary>
+    /// <summary>Returns the paths of a list's entries in order, such as <c>auth.users.0</c> and <c>auth.users.1</c>.</summary>
     public IEnumerable<string> Entries(string key)
     {
         _known.Add(Pattern(key + ".0"));
         return configuration.GetSection(PathOf(key)).GetChildren().Select(child => $"{key}.{child.Key}");
     }
 
-    /// <summary>A key of a capability that this release lacks: harmless only with one of the values that ask for nothing.</summary>
+    /// <summary>Rejects the key of an unsupported feature unless its value disables that feature.</summary>
     public void ReadLater(string key, params string[] harmless)
     {
         _known.Add(key);
@@ -96,21 +92,18 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         static string Or(string[] values) => values.Length == 0 ? "" : $" or set it to {string.Join(" or ", values.Where(value => value.Length > 0))}";
     }
 
-    /// <summary>This key is accepted and does nothing.</summary>
+    /// <summary>Accepts and ignores a key.</summary>
     public void AcceptKey(string key) => _known.Add(key);
 
-    /// <summary>
-    /// Keys below this section are accepted and do nothing, so that configuration files of fuller releases can be shared.
-    /// </summary>
+    /// <summary>Accepts and ignores all keys in a section.</summary>
     public void Accept(string section) => _inert.Add(section + ".");
 
-    /// <summary>Adds the fault of a key whose value is right by itself, but not with the others.</summary>
-    /// <param name="key">The key at fault.</param>
-    /// <param name="mustBe">Completes the sentence after the key, its value and origin.</param>
+    /// <summary>Records a validation error for a key.</summary>
+    /// <param name="mustBe">The explanation, printed after the key, value and source.</param>
     /// <param name="isSecret">True when the value must not be shown.</param>
     public void Refuse(string key, string mustBe, bool isSecret = false) => AddError($"{Describe(key, isSecret)}: {mustBe}");
 
-    /// <summary>Adds a line for every key that is set and that nobody asked for.</summary>
+    /// <summary>Records an error for every key that is set but was never read.</summary>
     public void RefuseUnknown()
     {
         foreach (var leaf in Leaves())
@@ -123,15 +116,15 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
             var pattern = Pattern(leaf);
             if (FindValueAbove(leaf) is { } value)
             {
-                // What stands behind may be a secret that its writer took for a text.
-                AddError($"{value} ({OriginOf(leaf)}) takes one value; a text that begins with a bracket needs quotes.");
+                // Omit the rest of the path: it may be an unquoted secret that was parsed as a collection.
+                AddError($"{value} ({OriginOf(leaf)}) takes one value; quote strings that begin with a bracket.");
                 continue;
             }
 
             var isList = _known.Any(known => known.StartsWith(pattern + ".*", StringComparison.Ordinal));
             var isSection = _known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal));
-            AddError(isList ? $"{leaf} ({OriginOf(leaf)}) is a list: give each entry a line of its own that begins with a hyphen."
-                : isSection ? $"{leaf} ({OriginOf(leaf)}) is a section with keys of its own, not a value."
+            AddError(isList ? $"{leaf} ({OriginOf(leaf)}) is a list: put each entry on its own line, starting with a hyphen."
+                : isSection ? $"{leaf} ({OriginOf(leaf)}) is a section, not a value."
                 : $"{leaf} ({OriginOf(leaf)}) is not a known key{Suggestion(pattern)}");
         }
 
@@ -141,7 +134,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
             var pattern = Pattern(bare);
             if (FindValueAbove(bare) is { } value)
             {
-                AddError($"{value} ({origin}) takes one value; a text that begins with a bracket needs quotes.");
+                AddError($"{value} ({origin}) takes one value; quote strings that begin with a bracket.");
             }
             else if (!_known.Contains(pattern) && !_known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal))
                 && !_inert.Exists(section => (bare + ".").StartsWith(section, StringComparison.Ordinal)))
@@ -151,7 +144,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         }
     }
 
-    // A key that holds neither a list nor further keys, above one that is set.
+    // Finds an ancestor key that expects a scalar value.
     private string? FindValueAbove(string leaf)
     {
         var parts = leaf.Split('.');
@@ -161,7 +154,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                 && !_known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal)));
     }
 
-    // The keys of entries are learned with the entries, so where the list is misspelt only its own name can be found.
+    // Entry keys become known only when an entry is read, so for a misspelled list only the list name can be suggested.
     private string Suggestion(string pattern)
     {
         var list = ListOf(pattern);
@@ -187,7 +180,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         static string InParentheses(string? origin) => origin is null ? "" : $" ({origin})";
     }
 
-    /// <summary>Where the value in force was written; null for a default.</summary>
+    /// <summary>Returns the source of the effective value, or null for a default.</summary>
     public string? OriginOf(string key)
     {
         var path = PathOf(key);
@@ -204,7 +197,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     private static string PathOf(string key) => key.Replace('.', ':');
 
-    // Entries of lists are known by their list: auth.users.0.id is auth.users.*.id.
+    // Replaces list indexes with wildcards: auth.users.0.id becomes auth.users.*.id.
     private static string Pattern(string key)
         => string.Join('.', key.Split('.').Select(part => part.All(char.IsAsciiDigit) ? "*" : part));
 }

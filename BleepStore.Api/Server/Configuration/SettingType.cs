@@ -2,21 +2,19 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Reads one value; false when the text is not of this kind.</summary>
+/// <summary>Parses a value, returning false if it is invalid.</summary>
 internal delegate bool SettingParser<T>(string text, out T value);
 
-/// <summary>How the text of a key becomes its value, and what to say when it cannot.</summary>
-/// <param name="Parse">Reads the text.</param>
+/// <summary>Defines how a setting is parsed, formatted and described in errors.</summary>
 /// <param name="Allowed">Completes the sentence "must be …".</param>
-/// <param name="Format">The value as a user would write it.</param>
 internal sealed record SettingType<T>(SettingParser<T> Parse, string Allowed, Func<T, string> Format);
 
-/// <summary>The kinds of values that keys have.</summary>
+/// <summary>The built-in setting types.</summary>
 internal static class SettingTypes
 {
-    public static readonly SettingType<string> Text = new(NotEmpty, "a text that is not empty", value => value);
+    public static readonly SettingType<string> Text = new(NotEmpty, "a non-empty string", value => value);
 
-    public static readonly SettingType<string?> OptionalText = new(Any, "a text", value => value ?? "");
+    public static readonly SettingType<string?> OptionalText = new(Any, "a string", value => value ?? "");
 
     public static readonly SettingType<bool> Flag = new(TryFlag, "true or false", value => value ? "true" : "false");
 
@@ -30,14 +28,14 @@ internal static class SettingTypes
         "true or false",
         value => value switch { true => "true", false => "false", _ => "" });
 
-    public static readonly SettingType<int> Port = new(TryPort, "a port number from 0 (any free one) to 65535", Format);
+    public static readonly SettingType<int> Port = new(TryPort, "a port number from 0 (any free port) to 65535", Format);
 
     public static readonly SettingType<int?> PortOrOff = new(
-        TryPortOrOff, "a port number from 0 (any free one) to 65535, or off", value => value is { } port ? Format(port) : "off");
+        TryPortOrOff, "a port number from 0 (any free port) to 65535, or off", value => value is { } port ? Format(port) : "off");
 
     public static readonly SettingType<TimeSpan> Duration = new(Durations.TryParse, "a duration such as 500ms, 10s, 15m, 12h or 7d", Durations.Format);
 
-    /// <summary>A duration that users of other servers write as a bare number of seconds.</summary>
+    /// <summary>A duration that also accepts a plain number of seconds.</summary>
     public static readonly SettingType<TimeSpan> DurationOrSeconds = new(
         Durations.TryParseOrSeconds, "a duration such as 500ms, 10s, 15m, 12h or 7d, or a number of seconds", Durations.Format);
 
@@ -56,7 +54,7 @@ internal static class SettingTypes
         string.Create(CultureInfo.InvariantCulture, $"a number from {min} to {max}"),
         Format);
 
-    /// <summary>One of a few words.</summary>
+    /// <summary>One of a fixed set of case-insensitive names.</summary>
     public static SettingType<T> OneOf<T>(params (string Word, T Value)[] words)
         where T : struct => new(
         (string text, out T value) =>
@@ -68,7 +66,7 @@ internal static class SettingTypes
         string.Join(" or ", words.Select(word => word.Word)),
         value => Array.Find(words, word => word.Value.Equals(value)).Word);
 
-    /// <summary>A text that a rule accepts.</summary>
+    /// <summary>A string that satisfies a predicate.</summary>
     public static SettingType<string> TextWhere(Func<string, bool> accepts, string allowed) => new(
         (string text, out string value) =>
         {
@@ -90,7 +88,7 @@ internal static class SettingTypes
         return true;
     }
 
-    // YAML 1.1 files write on, off, yes and no as well.
+    // Also accepts the YAML 1.1 booleans on, off, yes and no.
     private static bool TryFlag(string text, out bool value)
     {
         value = text.ToLowerInvariant() is "true" or "yes" or "on" or "1";

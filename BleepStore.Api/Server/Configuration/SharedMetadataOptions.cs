@@ -4,8 +4,7 @@ using BleepStore.Metadata.Etcd;
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>Section <c>metadata.postgres</c>.</summary>
-/// <param name="ConnectionString">As Npgsql takes it, or a URL; null where none is named.</param>
-/// <param name="Schema">Where the tables are.</param>
+/// <param name="ConnectionString">An Npgsql connection string or a postgres:// URL.</param>
 internal sealed record PostgresOptions(string? ConnectionString, string Schema)
 {
     public static PostgresOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment, bool isUsed)
@@ -15,17 +14,16 @@ internal sealed record PostgresOptions(string? ConnectionString, string Schema)
             settings.Read("metadata.postgres.schema", "bleepstore", SettingTypes.TextWhere(text => text.Length is > 0 and < 64, "the name of a schema")));
         if (isUsed && string.IsNullOrEmpty(options.ConnectionString))
         {
-            settings.Refuse("metadata.postgres.connection_string", "must name a database where metadata.engine is postgres, such as postgres://user:password@host/database.", isSecret: true);
+            settings.Refuse("metadata.postgres.connection_string", "is required when metadata.engine is postgres. Example: postgres://user:password@host/database.", isSecret: true);
         }
 
         return options;
     }
 }
 
-/// <summary>Section <c>metadata.dynamodb</c>; keys are those of the environment or the profile.</summary>
-/// <param name="Table">The table.</param>
-/// <param name="Region">Its region; null for that of the environment.</param>
-/// <param name="EndpointUrl">Another server than AWS.</param>
+/// <summary>The <c>metadata.dynamodb</c> section. Credentials come from the environment or the AWS profile.</summary>
+/// <param name="Region">The table's region, or null to read it from the environment.</param>
+/// <param name="EndpointUrl">An optional custom endpoint.</param>
 internal sealed record DynamoDbOptions(string Table, string? Region, string? EndpointUrl)
 {
     public static DynamoDbOptions Read(SettingReader settings) => new(
@@ -38,13 +36,10 @@ internal sealed record DynamoDbOptions(string Table, string? Region, string? End
 }
 
 /// <summary>Section <c>metadata.firestore</c>.</summary>
-/// <param name="Project">The project; null where none is named.</param>
-/// <param name="Database">The database in it.</param>
-/// <param name="Collection">The collection.</param>
-/// <param name="CredentialsFile">Null for the file of the environment.</param>
+/// <param name="CredentialsFile">The credentials file, or null to locate it from the environment.</param>
 internal sealed record FirestoreMetadataOptions(string? Project, string Database, string Collection, string? CredentialsFile)
 {
-    /// <summary>Where an emulator serves, as all clients of Firestore read it.</summary>
+    /// <summary>The standard environment variable for the Firestore emulator's address.</summary>
     public const string EmulatorVariable = "FIRESTORE_EMULATOR_HOST";
 
     public static FirestoreMetadataOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment, bool isUsed)
@@ -56,7 +51,7 @@ internal sealed record FirestoreMetadataOptions(string? Project, string Database
             settings.Read("metadata.firestore.credentials_file", null, SettingTypes.OptionalText));
         if (isUsed && string.IsNullOrEmpty(options.Project))
         {
-            settings.Refuse("metadata.firestore.project", "must name a project where metadata.engine is firestore.");
+            settings.Refuse("metadata.firestore.project", "is required when metadata.engine is firestore.");
         }
 
         return options;
@@ -64,9 +59,6 @@ internal sealed record FirestoreMetadataOptions(string? Project, string Database
 }
 
 /// <summary>Section <c>metadata.cosmos</c>.</summary>
-/// <param name="ConnectionString">Names the account and its key; null where there is none.</param>
-/// <param name="Database">The database.</param>
-/// <param name="Container">The container.</param>
 internal sealed record CosmosDbOptions(string? ConnectionString, string Database, string Container)
 {
     public static CosmosDbOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment, bool isUsed)
@@ -81,7 +73,7 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
             settings.Read("metadata.cosmos.container", "metadata", SettingTypes.Text));
         if (isUsed && string.IsNullOrEmpty(options.ConnectionString))
         {
-            settings.Refuse("metadata.cosmos.connection_string", "must name an account where metadata.engine is cosmos, or metadata.cosmos.endpoint with its key in COSMOS_KEY.", isSecret: true);
+            settings.Refuse("metadata.cosmos.connection_string", "is required when metadata.engine is cosmos, unless metadata.cosmos.endpoint and COSMOS_KEY are set.", isSecret: true);
         }
 
         return options;
@@ -89,8 +81,8 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
 }
 
 /// <summary>Section <c>metadata.etcd</c>.</summary>
-/// <param name="Place">An etcd that somebody else runs; null where none is named.</param>
-/// <param name="Cluster">The cluster that has the rows instead; null where there is none.</param>
+/// <param name="Place">The external etcd connection, if configured.</param>
+/// <param name="Cluster">The BleepStore cluster that manages the metadata instead, if enabled.</param>
 internal sealed record EtcdMetadataOptions(EtcdOptions? Place, ClusterSettings? Cluster)
 {
     public static EtcdMetadataOptions Read(SettingReader settings, bool isUsed, ClusterSettings? cluster)
@@ -98,7 +90,7 @@ internal sealed record EtcdMetadataOptions(EtcdOptions? Place, ClusterSettings? 
         var place = EtcdSettings.Read(settings, "metadata.etcd", "bleepstore/");
         if (isUsed && cluster is null && place is null)
         {
-            settings.Refuse("metadata.etcd.endpoints", "must name members of an etcd where metadata.engine is etcd, such as http://10.0.0.1:2379.");
+            settings.Refuse("metadata.etcd.endpoints", "is required when metadata.engine is etcd. Example: http://10.0.0.1:2379.");
         }
 
         return new EtcdMetadataOptions(place, cluster);

@@ -3,7 +3,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Which backend keeps the bytes.</summary>
+/// <summary>The supported storage backends.</summary>
 internal enum StorageBackend
 {
     Local,
@@ -19,39 +19,36 @@ internal sealed record StorageOptions
 {
     private const long DefaultInlineThreshold = 4 << 10;
 
-    // Beyond this every engine pays more for a body than a blob costs.
+    // Above this size, an inline body costs more than a blob on every engine.
     private const long MaxInlineThreshold = 32 << 10;
 
     public required StorageBackend Backend { get; init; }
 
-    /// <summary>The directory that blobs live in.</summary>
+    /// <summary>The root directory of the <c>local</c> backend.</summary>
     public required string LocalRoot { get; init; }
 
-    /// <summary>Bytes up to which a blob is kept in a pack, together with others; 0 for never.</summary>
+    /// <summary>The maximum size in bytes of a blob stored in a pack. Zero disables packs.</summary>
     public required long LocalPackThreshold { get; init; }
 
-    /// <summary>Bytes that all blobs in memory together may have; null for no bound.</summary>
+    /// <summary>The capacity of the <c>memory</c> backend in bytes, or null for unlimited.</summary>
     public required long? MemoryMaxSize { get; init; }
 
-    /// <summary>Free bytes below which nothing is added; null for the larger of 1 GiB and 2%.</summary>
+    /// <summary>Writes are rejected below this many free bytes. Defaults to the larger of 1 GiB and 2%.</summary>
     public required long? MinFree { get; init; }
 
-    /// <summary>Bytes up to which a body travels in its command, as far as the metadata engine carries it.</summary>
+    /// <summary>The maximum size in bytes of a body stored inline in the metadata, subject to the engine's limit.</summary>
     public required long InlineThreshold { get; init; }
 
-    /// <summary>The database that blobs live in.</summary>
+    /// <summary>The database path of the <c>sqlite</c> backend.</summary>
     public required string SqlitePath { get; init; }
 
-    /// <summary>The bucket of the backend <c>aws</c>.</summary>
     public required AwsStorageOptions Aws { get; init; }
 
-    /// <summary>The container of the backend <c>azure</c>.</summary>
     public required AzureStorageOptions Azure { get; init; }
 
-    /// <summary>The bucket of the backend <c>gcp</c>.</summary>
     public required GcpStorageOptions Gcp { get; init; }
 
-    /// <summary>The directory on a disk of this machine that the bytes lie in; null where they lie elsewhere.</summary>
+    /// <summary>The local directory that holds object data, or null for other backends.</summary>
     public string? Directory => Backend switch
     {
         StorageBackend.Local => Path.GetFullPath(LocalRoot),
@@ -59,7 +56,7 @@ internal sealed record StorageOptions
         _ => null,
     };
 
-    /// <summary>How people name the place of the bytes.</summary>
+    /// <summary>The storage location for display.</summary>
     public string Place => Backend switch
     {
         StorageBackend.Local => Path.TrimEndingDirectorySeparator(Path.GetFullPath(LocalRoot)),
@@ -102,7 +99,7 @@ internal sealed record StorageOptions
         };
     }
 
-    /// <summary>What objects at the provider are named by; by ids where there is none.</summary>
+    /// <summary>The object naming scheme at the cloud provider. Other backends always use blob IDs.</summary>
     public ObjectNaming Naming => Backend switch
     {
         StorageBackend.Aws => Aws.Naming,
@@ -111,10 +108,9 @@ internal sealed record StorageOptions
         _ => ObjectNaming.Id,
     };
 
-    /// <summary>Bytes up to which a body travels in its command: none where other programs shall find it at the provider.</summary>
+    /// <summary>The effective inline threshold. Zero with key naming, so that every object is visible at the provider.</summary>
     public long UsedInlineThreshold => Naming == ObjectNaming.Key ? 0 : InlineThreshold;
 
-    /// <summary>Reads what objects at a provider are named by.</summary>
     public static ObjectNaming ReadNaming(SettingReader settings, string key)
         => settings.Read(key, ObjectNaming.Id, SettingTypes.OneOf(("id", ObjectNaming.Id), ("key", ObjectNaming.Key)));
 }

@@ -3,12 +3,12 @@ using BleepStore.Api.Server.RootKeys;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Finds environment variables that look like ours and have no effect: mostly a single underscore where two belong.</summary>
+/// <summary>Detects <c>BLEEPSTORE_</c> environment variables that have no effect, usually because of a missing underscore.</summary>
 internal static partial class UnknownVariables
 {
     private const string Family = "BLEEPSTORE_";
 
-    // What CONTRIBUTING.md lists, for tests and figures.
+    // Variables that are not configuration keys, including the test and benchmark variables in CONTRIBUTING.md.
     private static readonly string[] Known =
     [
         RootKeyFile.EnvironmentVariable, DataFolder.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS", "BLEEPSTORE_SEED", "BLEEPSTORE_FUZZ_SEED", "BLEEPSTORE_MODEL_SEED",
@@ -17,9 +17,9 @@ internal static partial class UnknownVariables
 
     private static readonly string[] KnownFamilies = ["BLEEPSTORE_TEST_", "BLEEPSTORE_FIGURES_"];
 
-    /// <summary>One line for each; none shows a value.</summary>
+    /// <summary>Returns one warning per variable. Values are never included.</summary>
     /// <param name="environment">Environment variables by name.</param>
-    /// <param name="keys">All keys of the configuration, <c>*</c> for numbers of entries.</param>
+    /// <param name="keys">All configuration keys, with list indexes replaced by <c>*</c>.</param>
     public static IEnumerable<string> Warnings(IReadOnlyDictionary<string, string> environment, IReadOnlyCollection<string> keys)
     {
         foreach (var (name, value) in environment.Where(variable => variable.Value.Length > 0).OrderBy(variable => variable.Key, StringComparer.Ordinal))
@@ -28,14 +28,14 @@ internal static partial class UnknownVariables
             {
                 if (value is ['$', '{', .., '}'])
                 {
-                    yield return $"{name} holds the text of a placeholder, which is taken as it stands: variables are put into the configuration file only.";
+                    yield return $"{name} contains a placeholder, which is used literally. Placeholders are expanded only in the configuration file.";
                 }
             }
             else if (name.StartsWith(Family, StringComparison.OrdinalIgnoreCase) && !IsKnown(name) && !IsOfService(name, value))
             {
                 yield return RightName(name, keys) is { } right
                     ? $"the variable {name} has no effect; did you mean {right}?"
-                    : $"the variable {name} has no effect; those that set a key have two underscores before each part, such as BLEEPSTORE__SERVER__PORT.";
+                    : $"the variable {name} has no effect; use two underscores before each part of a key, such as BLEEPSTORE__SERVER__PORT.";
             }
         }
     }
@@ -43,7 +43,7 @@ internal static partial class UnknownVariables
     private static bool IsKnown(string name)
         => Known.Contains(name, StringComparer.Ordinal) || KnownFamilies.Any(family => name.StartsWith(family, StringComparison.Ordinal));
 
-    // Kubernetes tells each container of a service called bleepstore by such variables, Docker's links and Aspire's references do alike.
+    // Kubernetes, Docker links and Aspire inject such variables for a service named bleepstore.
     private static bool IsOfService(string name, string value) => ServiceVariable().IsMatch(name) || value.Contains("://", StringComparison.Ordinal);
 
     private static string? RightName(string name, IReadOnlyCollection<string> keys)
@@ -57,7 +57,7 @@ internal static partial class UnknownVariables
         var parts = name[Family.Length..].Split('_', StringSplitOptions.RemoveEmptyEntries);
         if (Array.FindIndex(parts, part => part.All(char.IsAsciiDigit)) is > 0 and var number)
         {
-            // The keys of entries are learned with the entries: what stands behind the number is taken as written.
+            // Entry keys are unknown until an entry is read, so keep the part after the index as written.
             var list = Flat(string.Concat(parts[..number]));
             return keys.FirstOrDefault(key => key.EndsWith(".*", StringComparison.Ordinal) && Flat(key) == list + "*") is { } found
                 ? string.Join("__", new[] { Variable(found[..^2]), parts[number], string.Join('_', parts[(number + 1)..]).ToUpperInvariant() }.Where(part => part.Length > 0))

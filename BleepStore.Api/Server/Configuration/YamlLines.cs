@@ -4,27 +4,26 @@ using YamlDotNet.RepresentationModel;
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
-/// The text of a configuration file beside what the parser makes of it: lets <c>${NAME}</c> stand where YAML would take its braces for a map,
-/// and finds the line and the cause where the parser complains of another one, or of nothing.
+/// Masks <c>${NAME}</c> placeholders so that YAML does not parse them as maps, and turns parser errors into accurate line numbers and advice.
 /// </summary>
 internal sealed class YamlLines(string text)
 {
-    // Private use characters, which no configuration has and YAML takes for letters.
+    // Private-use code points, which YAML treats as ordinary characters.
     private const char Open = '\uF1A0';
     private const char Close = '\uF1A1';
 
-    // Read as part of another value, they would be shown with it.
+    // If one of these keys were parsed as part of another value, an error message could reveal the secret.
     private static readonly string[] Secrets = ["secret_key", "admin_token", "material"];
 
     private readonly string[] _lines = text.ReplaceLineEndings("\n").Split('\n');
 
-    /// <summary>The text for the parser, with every character where it was.</summary>
+    /// <summary>The text with placeholder braces masked. Character positions are unchanged.</summary>
     public string ForParser => text.Contains("${", StringComparison.Ordinal) ? HideBraces(text) : text;
 
-    /// <summary>A value as it was written, out of what the parser read.</summary>
+    /// <summary>Restores the masked braces in a parsed value.</summary>
     public static string Restore(string value) => value.Replace(Open, '{').Replace(Close, '}');
 
-    /// <summary>The line at fault and what to do there, without any value of the file.</summary>
+    /// <summary>Returns the offending line number and a suggested fix, without revealing any values.</summary>
     public (long Line, string Reason) Explain(YamlException exception)
     {
         var first = (int)Math.Clamp(exception.Start.Line, 1, _lines.Length);
@@ -41,13 +40,13 @@ internal sealed class YamlLines(string text)
             last = tab + 1;
         }
 
-        // The parser stumbles at the first line that does not continue the faulty one.
+        // The parser often reports the line after the actual error, so search backward.
         for (var number = last; number > 0; number--)
         {
             var line = _lines[number - 1];
             if (IsIndentedByTab(line))
             {
-                return (number, "the line is indented with a tab, where YAML takes spaces only.");
+                return (number, "the line is indented with a tab; YAML requires spaces.");
             }
 
             if (NameWithoutSpace(line) is { } name)
@@ -61,21 +60,21 @@ internal sealed class YamlLines(string text)
             }
         }
 
-        return reason.Contains("cannot start any token", StringComparison.Ordinal) ? (first, "a value cannot begin like this; put it in quotes.")
+        return reason.Contains("cannot start any token", StringComparison.Ordinal) ? (first, "the value starts with a reserved character; put it in quotes.")
             : reason.Contains("invalid mapping", StringComparison.Ordinal)
-                ? (first, "a value with a colon and a space in it needs quotes, and the keys of a section begin in the same column.")
+                ? (first, "quote values that contain a colon and a space, and indent all keys of a section equally.")
             : reason.Contains("expected ',' or", StringComparison.Ordinal)
                 ? ExplainBracket(last)
             : (first, reason);
     }
 
-    /// <summary>The line of the last bracket that is open at a line, where the parser gave up without an explanation.</summary>
+    /// <summary>Locates the last unclosed bracket, for parser failures that give no useful position.</summary>
     public (long Line, string Reason) ExplainBracket(int last = int.MaxValue)
         => LineOfOpenBracket(Math.Min(last, _lines.Length)) is > 0 and var line
             ? (line, "a bracket is not closed; a value that begins with one needs quotes.")
-            : (1, "somewhere a colon, a question mark or a bracket stands alone; a text with one needs quotes.");
+            : (1, "found a stray colon, question mark or bracket; a value that contains one needs quotes.");
 
-    /// <summary>What is wrong with a value that the parser took for something else than its writer; null for nothing.</summary>
+    /// <summary>Detects valid YAML that is probably a mistake. Returns null if none is found.</summary>
     public (long Line, string Reason)? FindFault(YamlScalarNode scalar)
     {
         var tag = scalar.Tag.IsEmpty ? "" : scalar.Tag.Value;
@@ -94,14 +93,14 @@ internal sealed class YamlLines(string text)
             return null;
         }
 
-        // Without its quotes such a secret is a comment, and the default one that everybody knows would hold.
+        // An unquoted secret that starts with # is a comment, which would silently leave the default secret in effect.
         if (string.IsNullOrEmpty(scalar.Value) && LineAt(scalar.Start.Line).AsSpan().TrimStart(" -") is var bare
             && bare.StartsWith("secret_key:", StringComparison.OrdinalIgnoreCase) && bare[11..].Trim() is ['#', not ' ', ..])
         {
             return (scalar.Start.Line, "a value that begins with # is a comment in YAML; put it in quotes.");
         }
 
-        // A key without a colon, or a space behind it, is read as text, together with the lines around it.
+        // A key that lacks its colon or the following space is parsed as part of a multiline scalar.
         for (var number = scalar.Start.Line; number <= scalar.End.Line; number++)
         {
             var line = LineAt(number);
@@ -137,7 +136,7 @@ internal sealed class YamlLines(string text)
 
     private string LineAt(long number) => number >= 1 && number <= _lines.Length ? _lines[number - 1] : "";
 
-    private static string NeedsSpace(string name) => $"{name} needs a colon and a space behind it, as in '{name}: value'.";
+    private static string NeedsSpace(string name) => $"{name} needs a colon and a space after it, as in '{name}: value'.";
 
     private static bool IsIndentedByTab(string line)
     {
@@ -145,7 +144,7 @@ internal sealed class YamlLines(string text)
         return content.Length > 0 && line.AsSpan(0, line.Length - content.Length).Contains('\t');
     }
 
-    /// <summary>The key of a line such as <c>port:9000</c>; null for other lines, those with an address or a path among them.</summary>
+    /// <summary>Returns the key from a line such as <c>port:9000</c>. Returns null for other lines, including URLs and paths.</summary>
     private static string? NameWithoutSpace(string line)
     {
         var content = line.AsSpan().TrimStart(" -");

@@ -4,10 +4,7 @@ using YamlDotNet.RepresentationModel;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>
-/// The configuration file as a configuration source: maps become sections, lists are numbered, every value knows its line, and the environment's
-/// variables are put into all values but policies.
-/// </summary>
+/// <summary>A YAML configuration source that tracks line numbers and expands environment variables in all values except policies.</summary>
 internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string> environment) : IConfigurationSource
 {
     public IConfigurationProvider Build(IConfigurationBuilder builder) => new Provider(path, new Placeholders(environment));
@@ -37,9 +34,9 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             }
             catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException)
             {
-                // Where a text breaks off, the parser fails in ways that it does not tell of.
+                // On truncated input, the parser throws undocumented exception types.
                 var (line, reason) = e is YamlException fault ? _text.Explain(fault) : _text.ExplainBracket();
-                throw new ConfigurationException(string.Create(CultureInfo.InvariantCulture, $"{path}:{line}: this is not YAML: {reason}"));
+                throw new ConfigurationException(string.Create(CultureInfo.InvariantCulture, $"{path}:{line}: invalid YAML: {reason}"));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -119,14 +116,14 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         private void Refuse(string at, long line, string reason)
             => _faults.Add(string.Create(CultureInfo.InvariantCulture, $"{at.Replace(':', '.')} ({_name}:{line}): {reason.ReplaceLineEndings(" ")}").TrimStart());
 
-        // In a policy ${aws:username} is a variable of IAM.
+        // In a policy, ${aws:username} is an IAM policy variable.
         private static bool IsPolicy(string at)
             => at.Split(ConfigurationPath.KeyDelimiter) is [var auth, var users, _, var policies, ..]
             && auth.Equals("auth", StringComparison.OrdinalIgnoreCase)
             && users.Equals("users", StringComparison.OrdinalIgnoreCase)
             && policies.Equals("policies", StringComparison.OrdinalIgnoreCase);
 
-        // A key without a value leaves its default.
+        // A key without a value keeps its default.
         private static bool IsNull(YamlScalarNode scalar)
             => scalar.Style is ScalarStyle.Plain && scalar.Value is null or "" or "~" or "null" or "Null" or "NULL";
 

@@ -28,33 +28,30 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>What the S3 pipeline needs to know of the configuration.</summary>
-/// <param name="Region">The store's region.</param>
-/// <param name="Domains">Domains under which buckets are host names.</param>
-/// <param name="MaxObjectBytes">Largest body of one PUT or part.</param>
-/// <param name="UploadLease">After how long an idle upload is reaped; zero never.</param>
+/// <summary>Settings used by the S3 pipeline.</summary>
+/// <param name="Domains">Base domains for virtual-hosted-style requests.</param>
+/// <param name="MaxObjectBytes">The maximum size of a single PUT or part.</param>
+/// <param name="UploadLease">The idle time after which a multipart upload is aborted. Zero disables expiry.</param>
 /// <param name="SignatureV2">Whether Signature Version 2 is accepted.</param>
 internal sealed record S3Settings(string Region, ImmutableArray<string> Domains, long MaxObjectBytes, TimeSpan UploadLease, SignatureV2Mode SignatureV2)
 {
-    /// <summary>How access logs of buckets are delivered.</summary>
     public AccessLogSettings AccessLogs { get; init; } = AccessLogSettings.Default;
 
-    /// <summary>How lifecycle rules work.</summary>
     public LifecycleSettings Lifecycle { get; init; } = LifecycleSettings.Default;
 
-    /// <summary>Domains under which buckets are websites.</summary>
+    /// <summary>Base domains for website endpoints.</summary>
     public ImmutableArray<string> WebsiteDomains { get; init; } = [];
 
-    /// <summary>Origins that may use everything where a bucket has no rules of its own.</summary>
+    /// <summary>Origins allowed on buckets that have no CORS configuration.</summary>
     public ImmutableArray<string> CorsDefaultOrigins { get; init; } = [];
 }
 
-/// <summary>Registers the S3 pipeline and the background work, over stores and credentials that the start opened.</summary>
+/// <summary>Registers the S3 pipeline and background services.</summary>
 internal static class S3ServiceCollectionExtensions
 {
     /// <summary>
-    /// Needs from others: <c>IMetadataStore</c>, <c>RootKey</c>, <c>IObjectStorage</c>, <c>BlobIdSource</c>, <c>NodeBoot</c>, <c>ICredentialLookup</c>,
-    /// <c>FreeSpaceGuard</c>, <c>ICrashPoints</c>, and any number of <c>IRequestObserver</c>.
+    /// The caller must register <c>IMetadataStore</c>, <c>RootKey</c>, <c>IObjectStorage</c>, <c>BlobIdSource</c>, <c>NodeBoot</c>,
+    /// <c>ICredentialLookup</c>, <c>FreeSpaceGuard</c> and <c>ICrashPoints</c>. <c>IRequestObserver</c> registrations are optional.
     /// </summary>
     public static IServiceCollection AddS3(this IServiceCollection services, S3Settings settings)
     {
@@ -95,7 +92,7 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton(provider => new S3Router(S3Operations.All, provider));
         services.AddSingleton<S3Pipeline>();
 
-        // The first to start and the last to stop: the others write.
+        // The heartbeat must start first and stop last, because the other services write to the store.
         services.AddSingleton<ServerPresence>();
         services.AddHostedService(provider => provider.GetRequiredService<ServerPresence>());
         services.TryAddSingleton(DeliverySettings.None);

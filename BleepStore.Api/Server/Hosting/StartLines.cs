@@ -3,10 +3,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>What a start tells: where the store serves, where its data lies, and the keys as long as they are the default ones.</summary>
+/// <summary>Formats the startup banner: endpoints, data location and, if in use, the default credentials.</summary>
 internal static class StartLines
 {
-    /// <summary>The folder of the data, or its places where it has two; "memory" where nothing outlives the process.</summary>
+    /// <summary>Returns the data directory, both locations if metadata and object data are separate, or "memory".</summary>
     public static string DataOf(BleepStoreOptions options)
     {
         var metadata = options.Metadata.Place;
@@ -16,23 +16,21 @@ internal static class StartLines
             : $"{metadata} and {objects}";
     }
 
-    /// <summary>True while everybody knows the keys.</summary>
     public static bool HasDefaultKeys(BleepStoreOptions options)
         => options.Auth is { AccessKey: CredentialOptions.DefaultAccessKey, SecretKey: CredentialOptions.DefaultSecretKey };
 
-    /// <summary>The lines for a person at a terminal.</summary>
     public static string ForTerminal(BleepStoreOptions options, Uri s3, Uri? admin)
     {
         var lines = new List<string>
         {
-            $"BleepStore {BuildInformation.Version} is ready. Ctrl-C stops it.",
+            $"BleepStore {BuildInformation.Version} is ready. Press Ctrl-C to stop.",
         };
         if (admin is not null && options.Console.IsEnabled)
         {
-            lines.Add($"  Console  {options.Console.Url ?? admin.GetLeftPart(UriPartial.Authority)}   (open it in a browser)");
+            lines.Add($"  Console  {options.Console.Url ?? admin.GetLeftPart(UriPartial.Authority)}   (open in a browser)");
         }
 
-        lines.Add($"  S3       {s3.GetLeftPart(UriPartial.Authority)}   (for S3 clients; a browser shows how to use it)");
+        lines.Add($"  S3       {s3.GetLeftPart(UriPartial.Authority)}   (endpoint for S3 clients)");
         if (admin is not null)
         {
             lines.Add($"  Admin    {admin.GetLeftPart(UriPartial.Authority)}/admin");
@@ -41,7 +39,7 @@ internal static class StartLines
         lines.Add($"  Data     {DataOf(options)}");
         if (HasDefaultKeys(options))
         {
-            lines.Add($"  Keys     access key {CredentialOptions.DefaultAccessKey}, secret {CredentialOptions.DefaultSecretKey} (the default ones)");
+            lines.Add($"  Keys     access key {CredentialOptions.DefaultAccessKey}, secret {CredentialOptions.DefaultSecretKey} (defaults)");
         }
 
         return string.Join(Environment.NewLine, lines);

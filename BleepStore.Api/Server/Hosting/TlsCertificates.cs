@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>The certificate that new connections get, with its chain, out of two PEM files that somebody renews.</summary>
+/// <summary>Loads and reloads the server's TLS certificate chain and private key from PEM files.</summary>
 internal sealed class TlsCertificates
 {
     private readonly string _certificatePath;
@@ -24,17 +24,17 @@ internal sealed class TlsCertificates
         Current = Load(_loaded);
     }
 
-    /// <summary>What a handshake is made with.</summary>
+    /// <summary>The TLS options for new connections.</summary>
     public SslServerAuthenticationOptions Current { get; private set; }
 
-    /// <summary>Has each connection ask for the current one. Stands here, so that a server without TLS need not load its types.</summary>
+    /// <summary>Creates a callback that uses the current certificate. Not inlined, so a server without TLS does not load the TLS types.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public TlsHandshakeCallbackOptions ToHandshake() => new() { OnConnection = _ => ValueTask.FromResult(Current) };
 
     public X509Certificate2 Certificate => Current.ServerCertificateContext!.TargetCertificate;
 
-    /// <summary>Reads both files.</summary>
-    /// <exception cref="ConfigurationException">They are no certificate with its key.</exception>
+    /// <summary>Loads the configured certificate and key.</summary>
+    /// <exception cref="ConfigurationException">The files do not contain a certificate and its matching key.</exception>
     public static TlsCertificates Open(ServerOptions server)
     {
         var (certificatePath, keyPath) = (server.TlsCertificate ?? "", server.TlsKey ?? "");
@@ -45,16 +45,15 @@ internal sealed class TlsCertificates
         catch (Exception e) when (IsUnusable(e))
         {
             throw new ConfigurationException(
-                $"server.tls.cert = {certificatePath}, server.tls.key = {keyPath}: must be PEM files of a certificate and its private key ({e.Message}).");
+                $"server.tls.cert = {certificatePath}, server.tls.key = {keyPath}: must be PEM files containing a certificate and its key ({e.Message}).");
         }
     }
 
     /// <summary>
-    /// Looks at the files. What has changed is taken at the second look that finds the same, so that nobody is caught between writing the one and the
-    /// other; it is tried once.
+    /// Reloads changed files once two consecutive calls see the same contents, to avoid loading a half-updated pair. Each version is attempted once.
     /// </summary>
-    /// <param name="fault">Why a changed pair cannot be used; null when there is nothing to say.</param>
-    /// <returns>True when new connections get another certificate from now on.</returns>
+    /// <param name="fault">The reason the changed files failed to load, or null.</param>
+    /// <returns>True if a new certificate was loaded.</returns>
     public bool Renew(out string? fault)
     {
         fault = null;
@@ -93,13 +92,13 @@ internal sealed class TlsCertificates
         chain.ImportFromPem(pair.Certificate);
         if (chain.Count != pair.Certificate.Split("-----BEGIN ").Length - 1)
         {
-            throw new CryptographicException("The file of the certificate holds something else as well, or ends too early.");
+            throw new CryptographicException("The certificate file is truncated or contains other PEM blocks.");
         }
 
         var leaf = X509Certificate2.CreateFromPem(pair.Certificate, pair.Key);
         try
         {
-            // The chain is what the file says: nothing is fetched to complete it.
+            // Use only the chain in the file; never download intermediates.
             return new SslServerAuthenticationOptions { ServerCertificateContext = SslStreamCertificateContext.Create(leaf, chain, offline: true) };
         }
         catch

@@ -4,10 +4,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Observability;
 
-/// <summary>
-/// One line for every S3 request. Names access keys, never secrets or signatures; the request id and trace id are those of the client's
-/// error report.
-/// </summary>
+/// <summary>Logs one line per S3 request, with the request and trace IDs for correlation. Includes access keys but never secrets or signatures.</summary>
 internal sealed partial class AccessLog(ILoggerFactory loggers) : IRequestObserver
 {
     /// <summary>Log category, for filters.</summary>
