@@ -13,7 +13,7 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Cluster;
 
-/// <summary>This machine's part in a cluster: its copy of the metadata, which follows the log in etcd, and its share of the blobs.</summary>
+/// <summary>The local cluster node: a metadata replica that follows the commit log in etcd, and this node's share of the blobs.</summary>
 internal sealed class ClusterNode : IAsyncDisposable
 {
     private static readonly TimeSpan LookForMembers = TimeSpan.FromSeconds(2);
@@ -37,14 +37,11 @@ internal sealed class ClusterNode : IAsyncDisposable
         _following = FollowMembersAsync(time);
     }
 
-    /// <summary>Takes this machine into its cluster.</summary>
-    /// <param name="settings">This machine.</param>
-    /// <param name="hasBlobs">True when it has served the store before.</param>
-    /// <param name="bringsStore">True when it takes the store that it served alone along.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="say">Takes what the log should have.</param>
-    /// <param name="fatal">Called once when this machine takes part no more.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Starts the node and joins the cluster.</summary>
+    /// <param name="hasBlobs">True if the node has served this store before.</param>
+    /// <param name="bringsStore">True if a standalone store on this node is being converted to a cluster.</param>
+    /// <param name="say">Receives log messages.</param>
+    /// <param name="fatal">Called once if the node is removed from the cluster.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The node disposes them.")]
     public static async Task<ClusterNode> StartAsync(
         ClusterSettings settings, bool hasBlobs, bool bringsStore, TimeProvider time, Action<string> say, Action<string> fatal, CancellationToken cancellationToken)
@@ -68,25 +65,25 @@ internal sealed class ClusterNode : IAsyncDisposable
         return new ClusterNode(settings, certificates, server, etcd: null, listed, time, say);
     }
 
-    /// <summary>True when this machine was never part of a cluster that was made.</summary>
+    /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
     public static bool IsNew(ClusterSettings settings) => settings.Etcd is null ? EtcdProcess.IsNew(settings) : ListedMembership.IsNew(settings);
 
-    /// <summary>Makes this machine, whose server is stopped, a cluster of its own at its next start.</summary>
-    /// <exception cref="ClusterChangeException">It has no metadata.</exception>
+    /// <summary>Marks a stopped node to restart as a single-node cluster.</summary>
+    /// <exception cref="ClusterChangeException">The node has no cluster metadata.</exception>
     public static void Recover(ClusterSettings settings)
     {
         var rows = new RowFolder(RowsOf(settings));
         if (!rows.HasRows)
         {
-            throw new ClusterChangeException($"There is no metadata of a cluster in {RowsOf(settings)}.");
+            throw new ClusterChangeException($"No cluster metadata was found in {RowsOf(settings)}.");
         }
 
         rows.Recover();
         KnownMachines.Forget(settings);
     }
 
-    /// <summary>Opens the metadata for a tool, whether or not the server of this machine runs.</summary>
-    [SuppressMessage("Reliability", "CA2000", Justification = "Connections show the certificates for as long as the process lives.")]
+    /// <summary>Opens the metadata for a CLI command, whether or not the local server is running.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "Connections use the certificates for the life of the process.")]
     public static IRowStore OpenRowsOf(ClusterSettings settings, TimeProvider time)
     {
         var certificates = ClusterCertificates.Create(settings.Secret, settings.Self.Host, time.GetUtcNow());
@@ -96,11 +93,11 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Folder of this machine's metadata.</summary>
     public static string RowsOf(ClusterSettings settings) => Path.Join(settings.Directory, "metadata");
 
-    /// <summary>The root key of a cluster that was given none: 64 hex digits.</summary>
+    /// <summary>Derives the root key, as 64 hex digits, for a cluster that has none configured.</summary>
     public static string DeriveRootKey(string secret)
         => Convert.ToHexStringLower(HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), 32, salt: [], info: "bleepstore root key"u8.ToArray()));
 
-    /// <summary>Opens the metadata of the cluster for the server.</summary>
+    /// <summary>Opens the cluster metadata for the server.</summary>
     public IRowStore OpenRows(TimeProvider time)
     {
         var rows = OpenRows(_settings, _certificates, _copies, _settings.SnapshotThreshold, time, _say);
@@ -109,7 +106,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         return rows;
     }
 
-    /// <summary>Makes the blobs of this machine those of the cluster.</summary>
+    /// <summary>Wraps the local storage so that blobs are replicated across the cluster.</summary>
     public async Task<IObjectStorage> ReplicateAsync(LocalObjectStorage local, TimeProvider time, CancellationToken cancellationToken)
     {
         _storage = ReplicatedObjectStorage.Start(_settings, _certificates, local, _server, time, _say);
@@ -117,7 +114,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         return _storage;
     }
 
-    /// <summary>Asks every machine how it is.</summary>
+    /// <summary>Queries the status of every node.</summary>
     public async Task<ClusterStatus> DescribeAsync(CancellationToken cancellationToken)
     {
         var members = await _membership.FindAsync(cancellationToken) ?? [.. _settings.All.Select(peer => new ClusterMember(Number: 0, peer, HasServed: true))];
@@ -125,12 +122,12 @@ internal sealed class ClusterNode : IAsyncDisposable
         return await _membership.DescribeAsync(_settings.Self, members, [.. rows], cancellationToken);
     }
 
-    /// <summary>Writes this machine's metadata to a file, a database of SQLite.</summary>
-    /// <exception cref="ClusterChangeException">It has none yet.</exception>
+    /// <summary>Writes the local metadata replica to a SQLite file.</summary>
+    /// <exception cref="ClusterChangeException">The node has no metadata yet.</exception>
     public async Task<ClusterSnapshot> TakeSnapshotAsync(CancellationToken cancellationToken)
     {
         var path = Path.Join(_settings.Directory, "snapshot.db");
-        var rows = _rows?.View.FindPast(0) ?? throw new ClusterChangeException("This machine has no metadata yet.");
+        var rows = _rows?.View.FindPast(0) ?? throw new ClusterChangeException("This node has no metadata yet.");
         var status = await DescribeAsync(cancellationToken);
         try
         {
@@ -141,46 +138,46 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
         catch (IOException e)
         {
-            throw new ClusterChangeException($"The metadata cannot be written: {e.Message}", e);
+            throw new ClusterChangeException($"Failed to write the metadata snapshot: {e.Message}", e);
         }
     }
 
-    /// <summary>Lets a new machine take part as soon as it starts.</summary>
-    /// <exception cref="ClusterChangeException">It cannot be added, in words.</exception>
+    /// <summary>Adds a member, which joins when it starts.</summary>
+    /// <exception cref="ClusterChangeException">The node cannot be added.</exception>
     public async Task AddAsync(string host, int port, CancellationToken cancellationToken)
     {
         var peer = new ClusterPeer("", host, port);
         var members = await FindMembersAsync(cancellationToken);
         if (members.Any(member => member.Peer.EtcdPeer == peer.EtcdPeer))
         {
-            throw new ClusterChangeException($"{peer.Addr} takes part already.");
+            throw new ClusterChangeException($"{peer.Addr} is already a cluster member.");
         }
 
         if (members.FirstOrDefault(member => !member.HasServed) is { } expected)
         {
-            throw new ClusterChangeException($"{expected.Peer.Addr} was added and has not started: start it first, or remove it.");
+            throw new ClusterChangeException($"{expected.Peer.Addr} was added but has not started. Start or remove it first.");
         }
 
         await ChangeAsync(() => _membership.AddAsync(peer, cancellationToken));
     }
 
-    /// <summary>Takes a machine out, once the others have all bytes.</summary>
-    /// <param name="name">Its id or address.</param>
-    /// <param name="isForced">True not to wait for that.</param>
-    /// <exception cref="ClusterChangeException">It cannot be removed, in words.</exception>
+    /// <summary>Removes a member once the remaining nodes have replicated all data.</summary>
+    /// <param name="name">The node's ID or address.</param>
+    /// <param name="isForced">True to skip waiting for replication.</param>
+    /// <exception cref="ClusterChangeException">The node cannot be removed.</exception>
     public async Task<ClusterRemoval> RemoveAsync(string name, bool isForced, CancellationToken cancellationToken)
     {
         var members = await FindMembersAsync(cancellationToken);
         var leaving = members.FirstOrDefault(member => member.Peer.Id == name || member.Peer.Addr == name)
-            ?? throw new ClusterChangeException($"There is no machine {name}; there are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
+            ?? throw new ClusterChangeException($"Node {name} was not found. The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
         if (members.Length == 1)
         {
-            throw new ClusterChangeException($"{name} is the only machine.");
+            throw new ClusterChangeException($"Cannot remove {name} because it is the only node.");
         }
 
         if (leaving.Peer.EtcdPeer == _settings.Self.EtcdPeer)
         {
-            throw new ClusterChangeException("Ask another machine: this one cannot take itself out.");
+            throw new ClusterChangeException("A node cannot remove itself. Run the command on another node.");
         }
 
         if (!isForced)
@@ -227,12 +224,12 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
         catch (RowStoreException e)
         {
-            throw new ClusterChangeException($"The machines do not agree to that: {e.Message}", e);
+            throw new ClusterChangeException($"The membership change failed: {e.Message}", e);
         }
     }
 
     private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)
-        => await _membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No machine of the cluster answers.");
+        => await _membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
 
     private async Task FollowMembersAsync(TimeProvider time)
     {
@@ -243,7 +240,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Bytes go to those that take part now, and who has caught up counts from then on.</summary>
+    /// <summary>Refreshes the peer list and promotes learners that have caught up.</summary>
     private async Task UseMembersAsync(CancellationToken cancellationToken)
     {
         if (await _membership.FindAsync(cancellationToken) is { } members && members.Any(member => member.Peer.EtcdPeer == _settings.Self.EtcdPeer))
@@ -252,7 +249,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             _copies.Use(otherMembers);
             foreach (var learner in otherMembers.Where(member => member is { HasServed: true, IsLearning: true }))
             {
-                // Whoever counts for a majority has all rows, which the log may have forgotten.
+                // A voter must have a full replica, because the log may have been compacted.
                 if (await _copies.FindAsync(learner.Peer, cancellationToken) is { Synced: > 0 })
                 {
                     await _membership.TryPromoteAsync(learner, cancellationToken);
@@ -267,13 +264,13 @@ internal sealed class ClusterNode : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // A full disk, or the same from another request: it is tried again with the next look.
+                // The disk is full, or another request is writing the file. The next refresh retries.
             }
         }
     }
 }
 
-/// <summary>The machines of a cluster cannot be changed so.</summary>
-/// <param name="message">Why, for people.</param>
-/// <param name="innerException">What said so.</param>
+/// <summary>A cluster administration request was rejected or failed.</summary>
+/// <param name="message">The reason, for display to the operator.</param>
+/// <param name="innerException">The underlying error.</param>
 public sealed class ClusterChangeException(string message, Exception? innerException = null) : Exception(message, innerException);

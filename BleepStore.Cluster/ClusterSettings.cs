@@ -5,69 +5,69 @@ using BleepStore.Metadata.Etcd;
 
 namespace BleepStore.Cluster;
 
-/// <summary>A machine of the cluster.</summary>
-/// <param name="Id">Its name.</param>
-/// <param name="Host">Where the others reach it.</param>
-/// <param name="Port">The port of its blobs; the next two are those of its etcd, for members and for clients.</param>
+/// <summary>The identity and address of a cluster node.</summary>
+/// <param name="Id">The node ID.</param>
+/// <param name="Host">The host that other nodes connect to.</param>
+/// <param name="Port">The peer API port. The next two ports are etcd's peer and client ports.</param>
 public sealed record ClusterPeer(string Id, string Host, int Port)
 {
-    /// <summary>How far its etcd's port for members is from <see cref="Port"/>.</summary>
+    /// <summary>The offset of etcd's peer port from <see cref="Port"/>.</summary>
     internal const int EtcdPeerPort = 1;
 
-    /// <summary>The rack, building or place that it may be lost with; null for none.</summary>
+    /// <summary>The node's failure domain, such as a rack or building, or null.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>Where the others reach it.</summary>
+    /// <summary>The advertised address, as <c>host:port</c>.</summary>
     public string Addr => string.Create(CultureInfo.InvariantCulture, $"{Host}:{Port}");
 
-    /// <summary>Where its blobs are.</summary>
+    /// <summary>The URL of the peer API, which serves blobs.</summary>
     public Uri Blobs => UrlOf(Port);
 
-    /// <summary>Where its etcd talks to other members.</summary>
+    /// <summary>The etcd peer URL.</summary>
     public Uri EtcdPeer => UrlOf(Port + EtcdPeerPort);
 
-    /// <summary>Where its etcd answers clients.</summary>
+    /// <summary>The etcd client URL.</summary>
     public Uri EtcdClient => UrlOf(Port + 2);
 
     private Uri UrlOf(int port) => new(string.Create(CultureInfo.InvariantCulture, $"https://{Host}:{port}"));
 }
 
-/// <summary>This machine in its cluster.</summary>
+/// <summary>The cluster configuration of the local node.</summary>
 public sealed record ClusterSettings
 {
-    /// <summary>This machine.</summary>
+    /// <summary>The local node.</summary>
     public required ClusterPeer Self { get; init; }
 
-    /// <summary>The other ones.</summary>
+    /// <summary>The other configured nodes.</summary>
     public required ImmutableArray<ClusterPeer> Others { get; init; }
 
-    /// <summary>How a machine that knows no others finds them; null where <see cref="Others"/> names them.</summary>
+    /// <summary>DNS discovery settings, or null if <see cref="Others"/> lists the peers.</summary>
     public DnsDiscovery? Discovery { get; init; }
 
-    /// <summary>An etcd that somebody else runs for the cluster; null where each machine runs a member.</summary>
+    /// <summary>The external etcd cluster, or null if each node runs its own etcd member.</summary>
     internal EtcdOptions? Etcd { get; init; }
 
-    /// <summary>The address that this machine listens on.</summary>
+    /// <summary>The address to listen on.</summary>
     public required string BindHost { get; init; }
 
-    /// <summary>Folder of etcd and of certificates.</summary>
+    /// <summary>The directory for etcd data, certificates and the metadata replica.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>What all machines know and nobody else.</summary>
+    /// <summary>The secret shared by all nodes.</summary>
     public required string Secret { get; init; }
 
-    /// <summary>True when reads take this machine's copy of the metadata unless a request wants more.</summary>
+    /// <summary>True to serve reads from the local replica, which may be stale, unless a request asks for strong consistency.</summary>
     public bool ReadsLocally { get; init; }
 
-    /// <summary>How many commits wait for a machine that is away; one that missed more copies all metadata.</summary>
+    /// <summary>The number of commits retained for an unavailable node. A node that falls further behind receives a full snapshot.</summary>
     public int SnapshotThreshold { get; init; } = 100_000;
 
-    /// <summary>How long without a leader a member waits before it asks for votes.</summary>
+    /// <summary>The Raft election timeout, in milliseconds.</summary>
     public int ElectionTimeoutMs { get; init; } = 1000;
 
-    /// <summary>How often a leader says that it lives.</summary>
+    /// <summary>The Raft heartbeat interval, in milliseconds.</summary>
     public int HeartbeatIntervalMs { get; init; } = 100;
 
-    /// <summary>All machines, in the same order everywhere.</summary>
+    /// <summary>All configured nodes, ordered by ID.</summary>
     public IEnumerable<ClusterPeer> All => Others.Append(Self).OrderBy(peer => peer.Id, StringComparer.Ordinal);
 }

@@ -4,13 +4,12 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Cluster.Blobs;
 
-/// <summary>Copies that come to this machine. Whoever wrote a blob sends it, and the repair gets what is not there yet: one of both writes it, and the other waits for that.</summary>
-/// <param name="local">Where they go.</param>
+/// <summary>Stores incoming blob replicas. If a peer's push and the repair deliver the same blob concurrently, one writes it and the other waits.</summary>
 internal sealed class ArrivingBlobs(LocalObjectStorage local)
 {
     private readonly ConcurrentDictionary<BlobId, Task> _arriving = new();
 
-    /// <summary>Stores a copy, durably on return; false where one came before.</summary>
+    /// <summary>Stores a replica durably. Returns false if it already exists.</summary>
     public async Task<bool> WriteAsync(BlobId id, Stream content, long length, CancellationToken cancellationToken)
     {
         var own = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -19,7 +18,7 @@ internal sealed class ArrivingBlobs(LocalObjectStorage local)
             var first = _arriving.GetOrAdd(id, own.Task);
             if (first != own.Task)
             {
-                // Where it breaks off, this one is needed.
+                // If the first write fails, this one takes over.
                 await first.WaitAsync(cancellationToken);
                 continue;
             }

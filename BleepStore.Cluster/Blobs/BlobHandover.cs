@@ -3,15 +3,14 @@ using BleepStore.Cluster.Peers;
 
 namespace BleepStore.Cluster.Blobs;
 
-/// <summary>Before a machine leaves, the others take over its share of the blobs.</summary>
-/// <param name="repair">Gets what this machine lacks.</param>
+/// <summary>Tracks re-replication of a departing node's blobs to the remaining nodes.</summary>
 internal sealed class BlobHandover(BlobRepair repair)
 {
     private long _ownPass;
     private (ClusterPeer Peer, ImmutableDictionary<PeerClient, long> Passes)? _leaving;
 
-    /// <summary>Finds out who of those that stay has not looked through everything since this was first asked for a machine that leaves; itself is among them.</summary>
-    /// <exception cref="ClusterChangeException">One of them does not answer.</exception>
+    /// <summary>Lists the remaining nodes, including this one, that have not completed a repair pass since the removal was first requested.</summary>
+    /// <exception cref="ClusterChangeException">A remaining node is unreachable.</exception>
     public async Task<ImmutableArray<string>> FindIncompleteAsync(ClusterPeer leaving, ImmutableArray<PeerClient> staying, CancellationToken cancellationToken)
     {
         try
@@ -53,10 +52,10 @@ internal sealed class BlobHandover(BlobRepair repair)
         }
         catch (HttpRequestException e)
         {
-            throw new ClusterChangeException($"{e.Message} Whether those that stay have all bytes can be seen only when they all answer; --force does not look.", e);
+            throw new ClusterChangeException($"{e.Message} All remaining nodes must be reachable to verify replication. Use --force to skip this check.", e);
         }
     }
 
-    /// <summary>The machines are others than before.</summary>
+    /// <summary>Resets the handover after a membership change.</summary>
     public void End() => (repair.Leaving, _leaving) = ("", null);
 }

@@ -7,18 +7,15 @@ using BleepStore.Storage;
 namespace BleepStore.Cluster.Blobs;
 
 /// <summary>
-/// Which machines keep a blob: three, found by its id and their names and zones alone, so that nobody has to be asked. They lie in as many zones as there are. When a machine
-/// comes or goes, little more than its share of the blobs moves.
+/// Assigns each blob to three nodes, in different zones where possible, by rendezvous hashing. A membership change moves little more than the
+/// affected node's share.
 /// </summary>
 internal static class BlobPlaces
 {
-    /// <summary>How many machines keep each blob, where there are as many.</summary>
+    /// <summary>The replication factor, if the cluster has that many nodes.</summary>
     public const int Copies = 3;
 
-    /// <summary>All machines, those first that keep the blob.</summary>
-    /// <param name="id">The blob.</param>
-    /// <param name="machines">The machines.</param>
-    /// <param name="peerOf">Tells which one it is.</param>
+    /// <summary>Orders the nodes so that the blob's replica holders come first.</summary>
     public static ImmutableArray<T> Rank<T>(BlobId id, ImmutableArray<T> machines, Func<T, ClusterPeer> peerOf)
     {
         if (machines.Length <= 1)
@@ -29,7 +26,7 @@ internal static class BlobPlaces
         var ranked = machines.OrderByDescending(machine => Weigh(id, peerOf(machine).Id)).ToList();
         for (var place = 1; place < Copies && place < ranked.Count - 1; place++)
         {
-            // The first one outside of the zones that have a copy; whatever machines think of zones, the very first keeps its own.
+            // Pick the first node in a zone that has no replica yet. The top-ranked node is the same even if nodes disagree about zones.
             var taken = ranked.Take(place).Select(machine => peerOf(machine).Zone).ToHashSet(StringComparer.Ordinal);
             if (ranked.FindIndex(place, machine => peerOf(machine).Zone is not { } zone || !taken.Contains(zone)) is > 0 and var next)
             {
@@ -42,11 +39,11 @@ internal static class BlobPlaces
         return [.. ranked];
     }
 
-    /// <summary>True when one of the machines keeps the blob.</summary>
+    /// <summary>Returns true if the named node should hold a replica of the blob.</summary>
     public static bool IsKeptBy(BlobId id, string name, ImmutableArray<ClusterPeer> machines)
         => machines.Length <= Copies || Rank(id, machines, static machine => machine).Take(Copies).Any(machine => machine.Id == name);
 
-    // For ever: blobs lie where it says.
+    // This hash must never change: it determines where existing blobs are stored.
     private static ulong Weigh(BlobId id, string name)
     {
         Span<byte> bytes = stackalloc byte[16 + Encoding.UTF8.GetMaxByteCount(name.Length)];

@@ -9,13 +9,8 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Cluster.Blobs;
 
-/// <summary>Gets the blobs from the others that this machine is to keep, and drops those that are whole elsewhere. Passes over all of them are counted, so that others can wait for one.</summary>
-/// <param name="self">This machine.</param>
-/// <param name="local">What lies here.</param>
-/// <param name="arriving">Where copies go.</param>
-/// <param name="findPeers">Tells who the others are now.</param>
-/// <param name="say">Takes what the log should have.</param>
-#pragma warning disable CA1001 // The semaphore holds no handle as it is used here, and who waits for one that is disposed waits for ever.
+/// <summary>Fetches missing replicas from peers and deletes surplus ones. Repair passes are numbered so that callers can wait for one to complete.</summary>
+#pragma warning disable CA1001 // The semaphore allocates no wait handle, and disposing it would leave waiters blocked forever.
 internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, ArrivingBlobs arriving, Func<ImmutableArray<PeerClient>> findPeers, Action<string> say)
 #pragma warning restore CA1001
 {
@@ -65,12 +60,12 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
                 hasExtra = extra > 0;
                 if (pulled > 0)
                 {
-                    say($"This machine got {pulled} blobs that it lacked from the others");
+                    say($"Repair fetched {pulled} missing blobs from other nodes");
                 }
 
                 if (missing > 0)
                 {
-                    trouble = $"{missing} are on none of the machines that answer";
+                    trouble = $"{missing} blobs were not found on any reachable node";
                 }
                 else
                 {
@@ -84,7 +79,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
 
             if (trouble.Length > 0 && trouble != said)
             {
-                say($"This machine lacks blobs and tries again: {trouble}");
+                say($"Blob repair is incomplete and will be retried: {trouble}");
             }
 
             said = trouble;

@@ -2,12 +2,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Cluster.Blobs;
 
-/// <summary>
-/// Reads a range of a blob from one copy, and goes on from another at the same byte where the first turns out to be damaged or its machine dies.
-/// </summary>
-/// <param name="first">The range in the copy that is read first.</param>
-/// <param name="length">Its length.</param>
-/// <param name="openNext">Opens another copy from a byte of the range on, told what was wrong; null where there is none.</param>
+/// <summary>Reads a blob range from one replica, and fails over to another at the same offset if the replica is corrupt or its node fails.</summary>
+/// <param name="first">The range, opened on the first replica.</param>
+/// <param name="length">The length of the range.</param>
+/// <param name="openNext">Opens another replica, given the offset within the range and the error. Returns null if none is available.</param>
 internal sealed class ContinuedStream(Stream first, long length, Func<long, IOException, CancellationToken, ValueTask<Stream?>> openNext) : ForwardStream
 {
     private const int MostCopies = 8;
@@ -18,14 +16,14 @@ internal sealed class ContinuedStream(Stream first, long length, Func<long, IOEx
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        // Files of this machine answer at once.
+        // Fast path: local reads complete synchronously.
         var read = _current.ReadAsync(buffer, cancellationToken);
         if (!read.IsCompletedSuccessfully)
         {
             return GoOnAsync(read, buffer, cancellationToken);
         }
 
-#pragma warning disable VSTHRD103 // It is there.
+#pragma warning disable VSTHRD103 // The task has already completed.
         var count = read.Result;
 #pragma warning restore VSTHRD103
         if (count == 0 && !buffer.IsEmpty && _position < length)
@@ -77,5 +75,5 @@ internal sealed class ContinuedStream(Stream first, long length, Func<long, IOEx
         }
     }
 
-    private StorageUnavailableException Early() => new($"A copy ended after {_position} of {length} bytes.");
+    private StorageUnavailableException Early() => new($"The replica ended after {_position} of {length} bytes.");
 }

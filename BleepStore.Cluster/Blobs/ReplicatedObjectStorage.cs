@@ -11,14 +11,14 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Cluster.Blobs;
 
 /// <summary>
-/// Keeps each blob on three machines of the cluster (<see cref="BlobPlaces"/>). It is written when two have it on disk; the third gets it as soon as it can, and looks for what
-/// it missed when it is back. Reads take the copy of this machine, else that of another.
+/// Stores each blob on three nodes (see <see cref="BlobPlaces"/>). A write is acknowledged once two replicas are durable; the third is written in the
+/// background or by repair. Reads prefer the local replica.
 /// </summary>
 internal sealed class ReplicatedObjectStorage : IObjectStorage
 {
     private static readonly Comparer<ClusterPeer> ById = Comparer<ClusterPeer>.Create(static (one, other) => string.CompareOrdinal(one.Addr, other.Addr));
 
-    // As long as for metadata, so that neither gives up before the other.
+    // Matches the metadata retry timeout, so that both tolerate the same outage.
     private static readonly TimeSpan Patience = new SharedStoreOptions().Patience;
 
     private readonly ClusterPeer _self;
@@ -50,13 +50,9 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     /// <inheritdoc/>
     public long? FreeBytes => _local.FreeBytes;
 
-    /// <summary>Serves the blobs of this machine to the others, and theirs to this one.</summary>
-    /// <param name="settings">This machine in its cluster.</param>
-    /// <param name="certificates">Who takes part.</param>
-    /// <param name="local">What lies here; disposed with this.</param>
-    /// <param name="server">Asked by the others; disposed with this.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="say">Takes what the log should have.</param>
+    /// <summary>Starts serving local blobs to peers and reading blobs from them.</summary>
+    /// <param name="local">The node's local storage. Disposed with this instance.</param>
+    /// <param name="server">The peer server. Disposed with this instance.</param>
     public static ReplicatedObjectStorage Start(
         ClusterSettings settings, ClusterCertificates certificates, LocalObjectStorage local, PeerServer server, TimeProvider time, Action<string> say)
     {
@@ -67,10 +63,9 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         return storage;
     }
 
-    /// <summary>Gets what this machine lacks.</summary>
     public BlobRepair Repair { get; }
 
-    /// <summary>Makes these the other machines.</summary>
+    /// <summary>Replaces the set of peers.</summary>
     public void Use(ImmutableArray<ClusterPeer> others)
     {
         var before = _peers;
@@ -79,7 +74,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             return;
         }
 
-        // Requests to one that left may still be on their way: its client goes with the storage.
+        // Requests to a removed peer may still be in flight, so its client is disposed only with the storage.
         _peers = [.. others.Select(other => before.FirstOrDefault(peer => peer.Peer == other) ?? Connect(other))];
         _handover.End();
         Repair.Ask();
@@ -100,7 +95,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         }
         catch
         {
-            // Copies elsewhere are swept with all that no row names.
+            // Replicas on other nodes are left to the orphan sweep.
             await _local.DeleteAsync(blob, CancellationToken.None);
             throw;
         }
@@ -132,11 +127,11 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     /// <inheritdoc/>
     public async ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
     {
-        await using var content = await OpenAsync(source, offset, length, cancellationToken) ?? throw new FileNotFoundException($"Blob {source.Id} is absent.");
+        await using var content = await OpenAsync(source, offset, length, cancellationToken) ?? throw new FileNotFoundException($"Blob {source.Id} was not found.");
         return await WriteAsync(address, content, length, cancellationToken);
     }
 
-    /// <summary>Opens the copy of another machine; one that is damaged here makes room for a whole one.</summary>
+    /// <summary>Opens a peer's replica. A corrupt local replica is deleted so that repair can replace it.</summary>
     private async ValueTask<Stream?> OpenElsewhereAsync(StoredBlob blob, long offset, long length, BlobCorruptException? damage, CancellationToken cancellationToken)
     {
         for (var attempt = _reads.Begin(); ;)
@@ -156,7 +151,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
 
     private async ValueTask<Stream?> FindElsewhereAsync(StoredBlob blob, long offset, long length, BlobCorruptException? damage, CancellationToken cancellationToken)
     {
-        // Whoever did not answer a moment ago is asked when nobody else has it.
+        // Peers that failed recently are tried last.
         HttpRequestException? fault = null;
         var unsure = BlobPlaces.Rank(blob.Id, _peers, static peer => peer.Peer);
         foreach (var isLastHope in new[] { false, true })
@@ -190,11 +185,11 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             }
         }
 
-        return unsure.IsEmpty ? null : throw new StorageUnavailableException($"Blob {blob.Id} is on none of the machines that answer: {fault!.Message}", innerException: fault);
+        return unsure.IsEmpty ? null : throw new StorageUnavailableException($"Blob {blob.Id} was not found on any reachable node: {fault!.Message}", innerException: fault);
     }
 
     /// <inheritdoc/>
-    /// <remarks>Fails while a machine does not answer: whoever collects garbage comes back then.</remarks>
+    /// <remarks>Fails while any node is unreachable. The garbage collector retries later.</remarks>
     public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         await _local.DeleteAsync(blob, cancellationToken);
@@ -277,10 +272,10 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         return client;
     }
 
-    /// <summary>Copies a blob to the machines that keep it, and returns when one has it beside this one. Others stand in for those that do not answer.</summary>
+    /// <summary>Replicates a blob and returns once one peer has stored it. Spare nodes substitute for unreachable ones.</summary>
     private async ValueTask SpreadAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
-        // None stands for this machine.
+        // Null represents this node.
         var ranked = BlobPlaces.Rank(blob.Id, [null, .. _peers], peer => peer?.Peer ?? _self);
         var places = ranked[..Math.Min(BlobPlaces.Copies, ranked.Length)].OfType<PeerClient>().Select(peer => CopyToAsync(peer, blob)).ToArray();
         var (spare, asked) = (ranked.Skip(BlobPlaces.Copies).OfType<PeerClient>().ToArray(), 0);
@@ -293,7 +288,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             }
             else if (copies.Count == 0)
             {
-                await PauseAsync(attempt, new StorageUnavailableException("No other machine of the cluster answers: two have to have every object."), cancellationToken);
+                await PauseAsync(attempt, new StorageUnavailableException("No other cluster node is reachable. A write requires two replicas."), cancellationToken);
                 copies.AddRange(_peers.Select(peer => CopyToAsync(peer, blob)));
                 continue;
             }
@@ -311,7 +306,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         }
     }
 
-    /// <summary>Waits before the others are asked again, or fails for good.</summary>
+    /// <summary>Backs off before a retry, or throws once the retry timeout has passed.</summary>
     private static async ValueTask PauseAsync(Retries.Attempt attempt, StorageUnavailableException error, CancellationToken cancellationToken)
     {
         if (!attempt.MayRepeat(new RowStoreException(RowStoreFault.Unavailable, error.Message, error)))
@@ -322,7 +317,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         await Task.Delay(attempt.NextPause(), cancellationToken);
     }
 
-    /// <summary>This machine keeps no copy where three others do.</summary>
+    /// <summary>Deletes the local replica once three other nodes have the blob.</summary>
     private async Task DropAsync(StoredBlob blob, Task<bool>[] copies)
     {
         if ((await Task.WhenAll(copies)).All(isThere => isThere))
@@ -333,7 +328,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             }
             catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
             {
-                // The next pass of the repair finds it.
+                // The next repair pass deletes it.
             }
         }
     }

@@ -7,8 +7,8 @@ using Google.Protobuf;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Rows that lie in etcd itself, as clusters kept them before there was a log. The first commit of the log stands for them; each machine copies them from there. Servers
-/// that know no log find a head of a later format, and end.
+/// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies them from
+/// etcd. The old head gets a newer format number, so that servers without log support exit.
 /// </summary>
 internal sealed class EarlierRows(EtcdMembers members, string prefix)
 {
@@ -18,13 +18,12 @@ internal sealed class EarlierRows(EtcdMembers members, string prefix)
     private readonly EtcdKeys _keys = new(prefix);
     private bool _areGone;
 
-    /// <summary>Begins the log where such rows are; the answer is true when it is there then.</summary>
-    /// <param name="logHead">The key that there is once there is a log.</param>
-    /// <param name="makeCommit">Makes the first commit: its parts.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Starts the log if legacy rows exist. Returns true if the caller should read the log head again.</summary>
+    /// <param name="logHead">The key that exists once the log has started.</param>
+    /// <param name="makeCommit">Builds the etcd operations for the first commit.</param>
     public async ValueTask<bool> TryBeginLogAsync(ByteString logHead, Func<ReadOnlyMemory<byte>, byte[], IEnumerable<RequestOp>> makeCommit, CancellationToken cancellationToken)
     {
-        // Both at one moment: another machine may begin it now.
+        // Read both keys atomically, because another node may be starting the log.
         var look = new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = logHead } }, new RequestOp { RequestRange = new RangeRequest { Key = _keys.Head } } } };
         var there = (await members.AskAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(look, options), isCommit: false, cancellationToken)).Responses;
         if (there[0].ResponseRange.Kvs.Count > 0 || there[1].ResponseRange.Kvs is not [var former, ..])
@@ -41,12 +40,12 @@ internal sealed class EarlierRows(EtcdMembers members, string prefix)
         };
         request.Success.AddRange(makeCommit(former.Value.Memory, RowRecord.EncodeFirst(writer, former.Value.Span)));
 
-        // Another machine may do the same, or a server of before write once more: then it is found anew.
+        // The comparison fails if another node migrates first or an old server writes again. The caller then retries.
         await members.AskAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken);
         return true;
     }
 
-    /// <summary>Opens them, as all commits after the first one expect them.</summary>
+    /// <summary>Opens the legacy rows as the state at the first commit.</summary>
     public RowTransfer Open(LogPlace first)
     {
         var (writer, from, hasMore) = (new RecordWriter(), _keys.FirstRow, true);
@@ -64,7 +63,7 @@ internal sealed class EarlierRows(EtcdMembers members, string prefix)
         });
     }
 
-    /// <summary>Removes them, once the machines have them on their disks.</summary>
+    /// <summary>Deletes the legacy rows. Call this only after the nodes have stored them durably.</summary>
     public async ValueTask RemoveAsync(CancellationToken cancellationToken)
     {
         while (!_areGone)

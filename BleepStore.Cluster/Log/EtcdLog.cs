@@ -8,7 +8,8 @@ using Grpc.Core;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// The log is the history of one key of etcd: each commit overwrites it on condition of its last revision. A second key holds the head alone, which is read often.
+/// Stores the commit log as the revision history of one etcd key. Each commit is a compare-and-swap on that key. A second key holds only the head,
+/// which is read frequently.
 /// </summary>
 internal sealed class EtcdLog : ICommitLog
 {
@@ -17,7 +18,7 @@ internal sealed class EtcdLog : ICommitLog
     private readonly ByteString _commit;
     private readonly ByteString _head;
 
-    /// <summary>Connects with the first request.</summary>
+    /// <summary>Creates the log. The connection opens on first use.</summary>
     public EtcdLog(EtcdOptions options, TimeProvider time)
     {
         _members = new EtcdMembers(options, time);
@@ -113,7 +114,7 @@ internal sealed class EtcdLog : ICommitLog
         }
         catch (RowStoreException e) when (e.Fault == RowStoreFault.Refused)
         {
-            // Another machine did so.
+            // Another node has already compacted this revision.
         }
     }
 

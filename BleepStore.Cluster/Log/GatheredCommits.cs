@@ -3,8 +3,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Commits that came from the log and are not in the file yet. What is changed again soon, or removed, is written once or never: so they wait a little, unless
-/// somebody wants to read them.
+/// Buffers commits from the log before they are written to the replica file, so that repeated changes to a row are coalesced. The buffer is flushed
+/// early when a reader needs the file to catch up.
 /// </summary>
 internal sealed class GatheredCommits
 {
@@ -22,13 +22,13 @@ internal sealed class GatheredCommits
     private long _since;
     private long _wanted;
 
-    /// <summary>Begins after the rows that are there.</summary>
+    /// <summary>Creates an empty buffer that continues from the replica's current position.</summary>
     public GatheredCommits(LogPlace place, TimeProvider time) => (_taken, _place, _time) = (place, place, time);
 
-    /// <summary>Position of the last commit that came.</summary>
+    /// <summary>The position of the last commit received.</summary>
     public long Position => Place.Position;
 
-    /// <summary>The last commit that came.</summary>
+    /// <summary>The last commit received.</summary>
     public LogPlace Place
     {
         get
@@ -40,7 +40,7 @@ internal sealed class GatheredCommits
         }
     }
 
-    /// <summary>True when there is so much that no more should come before it is written.</summary>
+    /// <summary>True if the producer should pause until the buffer is flushed.</summary>
     public bool IsFull
     {
         get
@@ -52,7 +52,7 @@ internal sealed class GatheredCommits
         }
     }
 
-    /// <summary>What became of a row; false where none of these commits changed it.</summary>
+    /// <summary>Finds a row's buffered value. Returns false if no buffered commit changed the row.</summary>
     public bool TryFind(RowKey key, out FoundRow row)
     {
         lock (_gate)
@@ -63,8 +63,8 @@ internal sealed class GatheredCommits
         }
     }
 
-    /// <summary>Adds commits, of which none may be missing.</summary>
-    /// <exception cref="InvalidDataException">One is.</exception>
+    /// <summary>Appends consecutive commits.</summary>
+    /// <exception cref="InvalidDataException">There is a gap in the sequence.</exception>
     public void Add(IReadOnlyList<LogEntry> commits)
     {
         lock (_gate)
@@ -75,7 +75,7 @@ internal sealed class GatheredCommits
             {
                 if (commit.Number != _place.Number + 1)
                 {
-                    throw new InvalidDataException("The log of the cluster left out a commit.");
+                    throw new InvalidDataException("The cluster log skipped a commit.");
                 }
 
                 RowRecord.Gather(commit.Record, _changes);
@@ -90,7 +90,7 @@ internal sealed class GatheredCommits
         }
     }
 
-    /// <summary>Somebody waits for a position.</summary>
+    /// <summary>Requests an immediate flush up to a position.</summary>
     public void Want(long position)
     {
         lock (_gate)
@@ -100,7 +100,7 @@ internal sealed class GatheredCommits
         }
     }
 
-    /// <summary>What was not written yet: the changes, and where the rows stand with them. They are found here until they are forgotten.</summary>
+    /// <summary>Takes the unwritten changes and their log position. They stay readable until <see cref="Forget"/> is called.</summary>
     public (IReadOnlyDictionary<RowKey, ReadOnlyMemory<byte>?> Changes, LogPlace Place) Take()
     {
         lock (_gate)
@@ -111,7 +111,7 @@ internal sealed class GatheredCommits
         }
     }
 
-    /// <summary>What was taken is in the file.</summary>
+    /// <summary>Releases the taken changes after they have been written to the file.</summary>
     public void Forget()
     {
         lock (_gate)
@@ -120,7 +120,7 @@ internal sealed class GatheredCommits
         }
     }
 
-    /// <summary>Waits for what is to be written now: the changes, and where the rows stand with them.</summary>
+    /// <summary>Waits until a flush is due, then takes the unwritten changes and their log position.</summary>
     public async ValueTask<(IReadOnlyDictionary<RowKey, ReadOnlyMemory<byte>?> Changes, LogPlace Place)> TakeAsync(CancellationToken cancellationToken)
     {
         while (true)

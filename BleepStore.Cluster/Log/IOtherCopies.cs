@@ -2,17 +2,17 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>How far another machine has come.</summary>
-/// <param name="Synced">Position up to which it has all commits on its disk; 0 for one that has no rows or does not answer.</param>
-/// <param name="IsVoter">True when it counts for a majority.</param>
+/// <summary>The replication progress of a peer.</summary>
+/// <param name="Synced">The last position that is durable on the peer, or 0 if the peer is empty or unreachable.</param>
+/// <param name="IsVoter">True if the peer counts toward the quorum.</param>
 internal readonly record struct OtherCopy(long Synced, bool IsVoter);
 
-/// <summary>The rows that the other machines of the cluster have.</summary>
+/// <summary>Provides access to the metadata replicas on other nodes.</summary>
 internal interface IOtherCopies
 {
-    /// <summary>Asks all of them how far they are.</summary>
+    /// <summary>Queries the replication progress of every peer.</summary>
     Task<ImmutableArray<OtherCopy>> FindAsync(CancellationToken cancellationToken);
 
-    /// <summary>Begins to copy the rows of one that is past a position; null where none is to be had.</summary>
+    /// <summary>Starts a snapshot transfer from a peer that is past a position. Returns null if no such peer is reachable.</summary>
     Task<RowTransfer?> OpenAsync(long position, CancellationToken cancellationToken);
 }

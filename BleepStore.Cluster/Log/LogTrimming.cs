@@ -3,11 +3,12 @@ using System.Collections.Immutable;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Lets the log forget what all machines have on their disks. Where one stays behind for long, what a majority has is enough: it copies all rows then.
+/// Compacts the log up to the position that is durable on all nodes. If a node lags too far, a quorum is enough, and that node later receives a full
+/// snapshot.
 /// </summary>
 internal sealed class LogTrimming : IAsyncDisposable
 {
-    // etcd has room for eight times as much.
+    // One eighth of the etcd storage quota.
     private const long MostBytes = 1L << 30;
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(3);
 
@@ -26,18 +27,13 @@ internal sealed class LogTrimming : IAsyncDisposable
         _running = Task.Run(() => RunAsync(time), CancellationToken.None);
     }
 
-    /// <summary>Begins.</summary>
-    /// <param name="log">The log.</param>
-    /// <param name="copy">The rows of this machine.</param>
-    /// <param name="others">Those of the others.</param>
-    /// <param name="mostCommits">How many it keeps at most for a machine that is away.</param>
-    /// <param name="time">The time.</param>
+    /// <summary>Starts compacting in the background.</summary>
+    /// <param name="mostCommits">The maximum number of commits to retain for an unavailable node.</param>
     public static LogTrimming Start(ICommitLog log, RowCopy copy, IOtherCopies others, int mostCommits, TimeProvider time) => new(log, copy, others, mostCommits, time);
 
-    /// <summary>How far the log may forget.</summary>
-    /// <param name="own">What this machine has on its disk.</param>
-    /// <param name="others">What the others have.</param>
-    /// <param name="isLong">True when the log cannot wait for all.</param>
+    /// <summary>Returns the position up to which the log can be compacted.</summary>
+    /// <param name="own">The last position that is durable on this node.</param>
+    /// <param name="isLong">True if the log is too large to wait for every node.</param>
     public static long FindEnd(long own, ImmutableArray<OtherCopy> others, bool isLong)
     {
         if (!isLong)
@@ -45,7 +41,7 @@ internal sealed class LogTrimming : IAsyncDisposable
             return others.Select(other => other.Synced).Append(own).Min();
         }
 
-        // Of three two, of four three: any majority that goes on has one of them.
+        // Use the position that a majority has reached, so that every future quorum includes a node with the data.
         var voters = others.Where(other => other.IsVoter).Select(other => other.Synced).Append(own).OrderDescending().ToArray();
         return voters[voters.Length / 2];
     }
@@ -69,7 +65,7 @@ internal sealed class LogTrimming : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or OperationCanceledException or UnauthorizedAccessException)
             {
-                // It is tried again.
+                // Retried at the next interval.
             }
         }
     }
@@ -79,12 +75,12 @@ internal sealed class LogTrimming : IAsyncDisposable
         var own = _copy.Synced;
         if (_copy.Sync() == own && own <= _forgotten)
         {
-            // Nothing new: no machine keeps the others busy.
+            // Skip polling the peers while the cluster is idle.
             return;
         }
 
         own = _copy.Synced;
-        // Positions count commits, and what there was before this process does not matter.
+        // Positions approximate commit counts. Commits from before this process started are not counted.
         _keptSince = _keptSince == 0 ? own : Math.Max(_keptSince, _forgotten);
         var isLong = own - _keptSince > _mostCommits || await _log.MeasureAsync(cancellationToken) > MostBytes;
         var end = FindEnd(own, await _others.FindAsync(cancellationToken), isLong);

@@ -4,7 +4,7 @@ using BleepStore.Cluster.Peers;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>The rows of the other machines.</summary>
+/// <summary>Accesses other nodes' metadata replicas through the peer API.</summary>
 internal sealed class PeerCopies : IOtherCopies, IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -14,14 +14,14 @@ internal sealed class PeerCopies : IOtherCopies, IDisposable
     private readonly TimeProvider _time;
     private ImmutableArray<Peer> _peers;
 
-    /// <summary>Begins with the machines that are known; all count until there is more to know.</summary>
+    /// <summary>Starts with the known peers, and treats all of them as voters until the membership is read.</summary>
     public PeerCopies(IEnumerable<ClusterPeer> peers, ClusterCertificates certificates, TimeProvider time)
     {
         (_certificates, _time) = (certificates, time);
         _peers = [.. peers.Select(peer => new Peer(new PeerClient(peer, certificates, time), IsVoter: true))];
     }
 
-    /// <summary>Asks these machines from now on.</summary>
+    /// <summary>Replaces the set of peers.</summary>
     public void Use(ImmutableArray<ClusterMember> members)
     {
         var known = _peers;
@@ -33,11 +33,11 @@ internal sealed class PeerCopies : IOtherCopies, IDisposable
         }
     }
 
-    /// <summary>What a machine has; null where it does not answer.</summary>
+    /// <summary>Returns a peer's replica status, or null if it is unreachable.</summary>
     public async Task<MachineRows?> FindAsync(ClusterPeer peer, CancellationToken cancellationToken)
         => _peers.FirstOrDefault(known => known.Client.Peer == peer) is { } there ? await FindAsync(there, cancellationToken) : null;
 
-    /// <summary>Waits a little until all machines but one are past a position, and names those that are not.</summary>
+    /// <summary>Waits briefly for the remaining nodes to reach a position, and returns the IDs of those still behind.</summary>
     public async Task<ImmutableArray<string>> FindBehindAsync(long position, ClusterPeer leaving, CancellationToken cancellationToken)
     {
         var since = _time.GetTimestamp();
@@ -73,7 +73,7 @@ internal sealed class PeerCopies : IOtherCopies, IDisposable
             }
             catch (Exception e) when (e is HttpRequestException or IOException or ObjectDisposedException)
             {
-                // Another one may answer.
+                // Try the next peer.
             }
         }
 

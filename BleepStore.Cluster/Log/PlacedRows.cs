@@ -4,7 +4,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>The statements of one connection to a <see cref="RowFile"/>.</summary>
+/// <summary>The prepared statements for one connection to a <see cref="RowFile"/>.</summary>
 internal sealed class PlacedRows(SqliteDatabase database) : ISqliteQueries
 {
     private readonly SqliteStatement _place = database.Prepare("SELECT position, number, head FROM place");
@@ -14,10 +14,10 @@ internal sealed class PlacedRows(SqliteDatabase database) : ISqliteQueries
 
     public RowQueries Rows { get; } = new(database);
 
-    /// <summary>Where the rows stand.</summary>
+    /// <summary>Reads the replica's log position.</summary>
     public LogPlace FindPlace() => _place.First(static row => new LogPlace(row.Int64(0), row.Int64(1), row.Bytes(2).ToArray())) ?? LogPlace.None;
 
-    /// <summary>Reads; what fails is told as any other store of rows does.</summary>
+    /// <summary>Runs a query and reports failures as <see cref="RowStoreException"/>.</summary>
     public static async ValueTask<TResult> ReadAsync<TArgument, TResult>(
         SqliteReaders<PlacedRows> readers, TArgument argument, Func<PlacedRows, TArgument, TResult> read, CancellationToken cancellationToken)
     {
@@ -27,12 +27,12 @@ internal sealed class PlacedRows(SqliteDatabase database) : ISqliteQueries
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            throw new RowStoreException(RowStoreFault.Unavailable, $"This machine's metadata cannot be read: {e.Message}", e);
+            throw new RowStoreException(RowStoreFault.Unavailable, $"Failed to read the local metadata replica: {e.Message}", e);
         }
     }
 }
 
-/// <summary>The rows of a file as they were when it was opened.</summary>
+/// <summary>A point-in-time view of a replica file.</summary>
 internal sealed class RowSnapshot : IRowReader
 {
     private readonly SqliteReaders<PlacedRows> _rows;
@@ -42,7 +42,7 @@ internal sealed class RowSnapshot : IRowReader
     /// <inheritdoc/>
     public bool IsNear => true;
 
-    /// <summary>Where they stand.</summary>
+    /// <summary>The log position of the snapshot.</summary>
     public LogPlace Place { get; }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The snapshot owns its connection.")]
@@ -51,7 +51,7 @@ internal sealed class RowSnapshot : IRowReader
         var rows = new SqliteReaders<PlacedRows>(path, static database => new PlacedRows(database), isReadOnly: false, isFrozen: true);
         try
         {
-            // What the first query sees is what all see.
+            // The first query pins the snapshot for all later queries.
             return new RowSnapshot(rows, await PlacedRows.ReadAsync(rows, argument: 0, static (rows, _) => rows.FindPlace(), cancellationToken));
         }
         catch

@@ -1,12 +1,12 @@
 namespace BleepStore.Cluster.Log;
 
-/// <summary>Those who wait until this machine has come to a position. Whoever registers looks once more then, so that nobody waits for what is there.</summary>
+/// <summary>Tracks callers waiting for a log position. To avoid a lost wakeup, a caller must recheck the position after registering.</summary>
 internal sealed class PositionWaits
 {
     private readonly Lock _gate = new();
     private readonly List<(long Position, TaskCompletionSource Reached)> _waiting = [];
 
-    /// <summary>The farthest position that somebody waits for; 0 for none.</summary>
+    /// <summary>The highest position being waited for, or 0.</summary>
     public long Farthest
     {
         get
@@ -18,7 +18,7 @@ internal sealed class PositionWaits
         }
     }
 
-    /// <summary>Ends when the position is reached.</summary>
+    /// <summary>Returns a task that completes when the position is reached.</summary>
     public Task WaitForAsync(long position)
     {
         var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -30,7 +30,7 @@ internal sealed class PositionWaits
         return reached.Task;
     }
 
-    /// <summary>Whoever waited has given up.</summary>
+    /// <summary>Removes an abandoned wait.</summary>
     public void Leave(Task reached)
     {
         lock (_gate)
@@ -39,7 +39,7 @@ internal sealed class PositionWaits
         }
     }
 
-    /// <summary>Tells those who wait for this position or an earlier one.</summary>
+    /// <summary>Completes all waits up to and including a position.</summary>
     public void Reach(long position)
     {
         lock (_gate)

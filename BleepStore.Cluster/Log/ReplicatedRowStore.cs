@@ -4,10 +4,10 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>Rows that every machine has in a file of its own, made equal by one log of commits.</summary>
+/// <summary>A row store in which every node keeps a full local replica, synchronized through a shared commit log.</summary>
 internal sealed class ReplicatedRowStore : IRowStore
 {
-    // What a commit has is in the memory of every etcd, with the last thousands of others.
+    // Batches are small because every etcd member keeps several thousand recent commits in memory.
     private const int BytesPerBatch = 128 << 10;
     private const int BytesPerCommit = 8 << 20;
 
@@ -22,7 +22,7 @@ internal sealed class ReplicatedRowStore : IRowStore
 
     private ReplicatedRowStore(ICommitLog log, RowCopy copy, LogTrimming? trimming) => (_log, Copy, _trimming) = (log, copy, trimming);
 
-    /// <summary>The rows of this machine.</summary>
+    /// <summary>The local replica.</summary>
     public RowCopy Copy { get; }
 
     /// <inheritdoc/>
@@ -41,16 +41,13 @@ internal sealed class ReplicatedRowStore : IRowStore
     public bool TellsOfCommits => true;
 
     /// <inheritdoc/>
-    /// <remarks>At least what this process wrote.</remarks>
+    /// <remarks>Includes every commit made by this process.</remarks>
     public IRowReader OwnCopy => new RowsSince(this, () => Volatile.Read(ref _committed));
 
-    /// <summary>Begins to follow the log. The store owns it.</summary>
-    /// <param name="log">The log.</param>
-    /// <param name="others">The other machines.</param>
-    /// <param name="directory">Folder of this machine's rows.</param>
-    /// <param name="mostCommits">How many the log keeps for a machine that is away; null for a tool, which may run beside the server.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="say">Takes what keeps this machine from following.</param>
+    /// <summary>Opens the store and starts following the log. The store takes ownership of the log.</summary>
+    /// <param name="directory">The directory of the local replica.</param>
+    /// <param name="mostCommits">The number of commits to retain for an unavailable node. Null for a CLI command, which may run alongside the server.</param>
+    /// <param name="say">Receives replication errors.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The store owns them.")]
     public static ReplicatedRowStore Open(ICommitLog log, IOtherCopies others, string directory, int? mostCommits, TimeProvider time, Action<string> say)
     {
@@ -63,7 +60,7 @@ internal sealed class ReplicatedRowStore : IRowStore
     {
         var head = await _log.FindHeadAsync(cancellationToken);
         return head is null && Copy.HasRows
-            ? throw new RowStoreException(RowStoreFault.Unavailable, "The log of the cluster is empty, but this machine has metadata: see bleepstore cluster recover.")
+            ? throw new RowStoreException(RowStoreFault.Unavailable, "The cluster log is empty, but this node has metadata. See bleepstore cluster recover.")
             : head;
     }
 
@@ -88,13 +85,13 @@ internal sealed class ReplicatedRowStore : IRowStore
     }
 
     /// <inheritdoc/>
-    [SuppressMessage("Reliability", "CA2000", Justification = "It holds nothing.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The reader holds no resources.")]
     public ValueTask<IRowReader> ReadSinceAsync(long headVersion, CancellationToken cancellationToken) => ValueTask.FromResult<IRowReader>(new RowsSince(this, () => headVersion));
 
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
     {
-        var head = await _log.FindHeadAsync(cancellationToken) ?? throw new RowStoreException(RowStoreFault.Refused, "There are no rows yet.");
+        var head = await _log.FindHeadAsync(cancellationToken) ?? throw new RowStoreException(RowStoreFault.Refused, "The cluster has no metadata yet.");
         return await (await Copy.View.ReachAsync(head.Version, cancellationToken)).OpenSnapshotAsync(cancellationToken);
     }
 
@@ -133,7 +130,7 @@ internal sealed class ReplicatedRowStore : IRowStore
         _log.Dispose();
     }
 
-    /// <summary>What this machine has, with the commit at a position or a later one.</summary>
+    /// <summary>Reads the local replica once it has reached a minimum log position.</summary>
     private sealed class RowsSince(ReplicatedRowStore store, Func<long> position) : IRowReader
     {
         public bool IsNear => true;

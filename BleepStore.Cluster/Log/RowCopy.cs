@@ -8,8 +8,8 @@ using BleepStore.Metadata.Sqlite;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Keeps the rows of this machine what the log says. Where that does not reach back to them, those of another machine take their place. Nothing is removed before
-/// something better is there: once the log has forgotten a commit, such files are all that has it.
+/// Keeps the local metadata replica up to date with the commit log, or replaces it with a peer's snapshot if the log has been compacted past it. A
+/// replica is deleted only after its replacement is complete, because replicas hold the only copy of compacted commits.
 /// </summary>
 internal sealed class RowCopy : IAsyncDisposable
 {
@@ -23,12 +23,12 @@ internal sealed class RowCopy : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly Action<string> _say;
 
-    // Null for a tool beside the server, which reads what that one writes.
+    // Null for a CLI command that runs alongside the server and reads the server's replica.
     private readonly DirectoryLock? _lock;
     private readonly CancellationTokenSource _ended = new();
     private readonly Task _running;
 
-    // The file is not put away while it is synced, which may take long.
+    // Keeps the file from being closed during a sync, which can be slow.
     private readonly Lock _files = new();
     private readonly Lock _gate = new();
     private CancellationTokenSource? _stream;
@@ -45,23 +45,19 @@ internal sealed class RowCopy : IAsyncDisposable
         _running = Task.Run(owned is null ? ReadAlongAsync : RunAsync, CancellationToken.None);
     }
 
-    /// <summary>What is there to read.</summary>
     public RowView View { get; }
 
-    /// <summary>True when this machine has rows, whether or not they belong to the log.</summary>
+    /// <summary>True if the node has rows, even if they do not match the current log.</summary>
     public bool HasRows => _folder.HasRows;
 
-    /// <summary>Position up to which all is on this machine's disk, as of the last <see cref="Sync"/>.</summary>
+    /// <summary>The last position made durable by <see cref="Sync"/>.</summary>
     public long Synced => Volatile.Read(ref _synced);
 
-    /// <summary>Begins to follow the log.</summary>
-    /// <param name="log">The log.</param>
-    /// <param name="others">Those who may have what the log has forgotten.</param>
-    /// <param name="directory">Folder of the rows.</param>
-    /// <param name="isServer">False for a tool, which may run beside the server.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="say">Takes what keeps it from following.</param>
-    /// <exception cref="MetadataUnavailableException">Another server uses the folder.</exception>
+    /// <summary>Starts following the log.</summary>
+    /// <param name="others">The source of snapshots when the log has been compacted.</param>
+    /// <param name="isServer">False for a CLI command, which may run alongside the server.</param>
+    /// <param name="say">Receives replication errors.</param>
+    /// <exception cref="MetadataUnavailableException">Another server is using the directory.</exception>
     public static RowCopy Start(ICommitLog log, IOtherCopies others, string directory, bool isServer, TimeProvider time, Action<string> say)
     {
         DirectoryLock? owned = null;
@@ -71,16 +67,15 @@ internal sealed class RowCopy : IAsyncDisposable
         }
         catch (MetadataUnavailableException) when (!isServer)
         {
-            // The server writes the file.
+            // The running server keeps the replica up to date.
         }
 
         return new RowCopy(log, others, directory, owned, time, say);
     }
 
-    /// <summary>What this machine has.</summary>
     public MachineRows Describe() => new(Synced, View.File?.Bytes ?? 0);
 
-    /// <summary>Makes sure that what this machine has is on its disk, and tells how far that is.</summary>
+    /// <summary>Flushes the replica to disk and returns the durable position.</summary>
     public long Sync()
     {
         lock (_files)
@@ -121,7 +116,7 @@ internal sealed class RowCopy : IAsyncDisposable
             }
             catch (OperationCanceledException)
             {
-                // It ends, or asks again.
+                // Shutdown or a reconnect was requested.
             }
             catch (LogForgottenException)
             {
@@ -129,12 +124,12 @@ internal sealed class RowCopy : IAsyncDisposable
             }
             catch (RowStoreException e)
             {
-                // The log is away: who needs it says so, but nobody asks a server that starts.
+                // Requests normally report an unavailable log. A starting server gets no requests, so log the error here.
                 View.Trouble = e.Message;
                 if (View.File is null && _time.GetElapsedTime(_toldAt) > UsualStart)
                 {
                     _toldAt = _time.GetTimestamp();
-                    _say($"This machine waits for its cluster. {e.Message}");
+                    _say($"Waiting for the cluster. {e.Message}");
                 }
 
                 await PauseAsync();
@@ -147,7 +142,7 @@ internal sealed class RowCopy : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes sure that there is a file from which the log can be followed.</summary>
+    /// <summary>Opens or replaces the replica file so that the log can be followed from its position.</summary>
     private async ValueTask PlaceAsync(CancellationToken cancellationToken)
     {
         if (_file is null && !_isDamaged)
@@ -163,18 +158,18 @@ internal sealed class RowCopy : IAsyncDisposable
 
         if (_file!.Place is { Number: > 0 } place)
         {
-            // An etcd that came back from a backup, or was made anew, may have gone on in another way.
+            // The log may have diverged if etcd was recreated or restored from a backup.
             if (!await IsInLogAsync(place, cancellationToken))
             {
                 throw new InvalidDataException(
-                    $"The metadata in {_file.Path} does not belong to the log of this cluster, which was made anew or brought back from a backup. Where other machines have the right one, move that file away; else see bleepstore cluster recover.");
+                    $"The metadata in {_file.Path} does not belong to the cluster log; etcd was recreated or restored from a backup. If other nodes have the correct metadata, move this file away. Otherwise, see bleepstore cluster recover.");
             }
 
             View.Use(_file, _file.Place.Position);
         }
     }
 
-    /// <summary>True when the log has the commit that this machine has come to.</summary>
+    /// <summary>Returns true if the log contains the replica's last commit. During recovery, restarts the log from the replica if needed.</summary>
     private async ValueTask<bool> IsInLogAsync(LogPlace place, CancellationToken cancellationToken)
     {
         var isRecovering = _folder.IsRecovering;
@@ -189,7 +184,7 @@ internal sealed class RowCopy : IAsyncDisposable
         }
         catch (LogForgottenException) when (isRecovering)
         {
-            // What comes after is lost, or was never there.
+            // Any later commits are lost.
         }
 
         if (isRecovering)
@@ -200,30 +195,30 @@ internal sealed class RowCopy : IAsyncDisposable
         return isRecovering;
     }
 
-    /// <summary>Lets the log go on from the rows of this machine, whatever it says.</summary>
+    /// <summary>Restarts the log from the local replica, superseding its current contents.</summary>
     private async ValueTask BeginLogAnewAsync(LogPlace place, CancellationToken cancellationToken)
     {
         var latest = await _log.FindHeadAsync(cancellationToken);
         var position = await _log.TryAppendAsync(latest?.Version ?? 0, place.Head, RowRecord.EncodeFirst(new RecordWriter(), place.Head.Span), cancellationToken)
-            ?? throw new IOException("Another machine writes to the log that is to begin anew.");
-        var commit = await _log.FindAsync(position, cancellationToken) ?? throw new IOException("The log does not keep what it is given.");
+            ?? throw new IOException("Cannot restart the cluster log because another node is writing to it.");
+        var commit = await _log.FindAsync(position, cancellationToken) ?? throw new IOException("The commit that was just appended is missing from the cluster log.");
         _file!.Apply([], place with { Position = position, Number = commit.Number });
         _file.Sync();
         _folder.EndRecovery();
-        _say("The log of the cluster goes on from the metadata of this machine.");
+        _say("Restarted the cluster log from this node's metadata.");
     }
 
-    /// <summary>Puts the rows of another machine in the place of those here.</summary>
+    /// <summary>Replaces the local replica with a peer's snapshot.</summary>
     private async ValueTask ReplaceAsync(CancellationToken cancellationToken)
     {
-        var what = _isDamaged ? "The metadata of this machine is damaged"
-            : _file!.Place.Number > 0 ? "The metadata of this machine is older than the log of the cluster"
-            : "This machine has no metadata yet";
+        var what = _isDamaged ? "This node's metadata is corrupt"
+            : _file!.Place.Number > 0 ? "This node's metadata is older than the retained cluster log"
+            : "This node has no metadata yet";
         string arrived;
         await using (var rows = await _others.OpenAsync(_isDamaged ? 0 : _file!.Place.Position, cancellationToken) ?? await _log.OpenEarlierRowsAsync(cancellationToken)
-            ?? throw new IOException($"{what}, and no machine that answers has more: start the others."))
+            ?? throw new IOException($"{what}, and no reachable node has a newer replica. Start the other nodes."))
         {
-            _say($"{what}: all of it is copied from another one.");
+            _say($"{what}; copying a snapshot from another node.");
             arrived = await _folder.ReceiveAsync(rows, cancellationToken);
         }
 
@@ -232,7 +227,7 @@ internal sealed class RowCopy : IAsyncDisposable
         _file = RowFile.Open(_folder.Latest!, Distrust);
     }
 
-    /// <summary>Takes commits from the log and writes them, until one of both fails.</summary>
+    /// <summary>Receives commits and writes them to the replica until either step fails.</summary>
     private async Task FollowAsync(GatheredCommits commits, CancellationTokenSource stream)
     {
         lock (_gate)
@@ -249,7 +244,7 @@ internal sealed class RowCopy : IAsyncDisposable
             await Task.WhenAll(both).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!both[1].IsFaulted)
             {
-                // Who reads what this machine has finds all that came.
+                // Flush the buffer so that local reads still see every commit received.
                 Write(commits.Take());
             }
 
@@ -271,7 +266,7 @@ internal sealed class RowCopy : IAsyncDisposable
         {
             commits.Add(some);
 
-            // A new file counts from here on: the log has everything since it began.
+            // A new, empty file is now valid, because the log is complete from its first commit.
             View.Begin(_file!);
             View.Arrive(commits.Position);
             while (commits.IsFull)
@@ -299,7 +294,7 @@ internal sealed class RowCopy : IAsyncDisposable
         }
     }
 
-    /// <summary>Follows the file of the server that runs on this machine.</summary>
+    /// <summary>Polls the replica file that the local server writes.</summary>
     private async Task ReadAlongAsync()
     {
         while (!_ended.IsCancellationRequested)
@@ -309,7 +304,7 @@ internal sealed class RowCopy : IAsyncDisposable
                 if (_file is null || !File.Exists(_file.Path))
                 {
                     await CloseAsync();
-                    _file = RowFile.Open(_folder.Latest ?? throw new IOException("The server of this machine has no metadata yet."), static () => { });
+                    _file = RowFile.Open(_folder.Latest ?? throw new IOException("The server on this node has no metadata yet."), static () => { });
                 }
 
                 _file.Refresh();
@@ -339,7 +334,7 @@ internal sealed class RowCopy : IAsyncDisposable
 
     private async Task PauseAsync() => await Task.Delay(Pause, _time, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>The file could not be read.</summary>
+    /// <summary>Marks the replica as corrupt so that it is replaced.</summary>
     private void Distrust()
     {
         _isDamaged = true;

@@ -9,8 +9,8 @@ using SQLitePCL;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// All rows of the store in a file of this machine. A commit gets there without a sync, since the log has it on other disks, too; <see cref="Sync"/> tells from where on it
-/// need not. After a crash the file has some earlier state, whole. One thread writes.
+/// The SQLite file that holds a node's metadata replica. Commits are applied without fsync because they are durable in the log; <see cref="Sync"/>
+/// reports how much of the log is no longer needed. After a crash, the file holds a consistent earlier state. Only one thread may write.
 /// </summary>
 internal sealed class RowFile : IRowReader
 {
@@ -18,10 +18,10 @@ internal sealed class RowFile : IRowReader
     private const string Schema = "CREATE TABLE place (id INTEGER PRIMARY KEY, position INTEGER NOT NULL, number INTEGER NOT NULL, head BLOB NOT NULL);" + RowQueries.Schema;
     private const string Settings = "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -16384; PRAGMA journal_size_limit = 67108864;";
 
-    // Little by little, so that nobody else waits long for the disk.
+    // Sync in small increments to avoid stalling other disk I/O.
     private const int BytesPerSync = 4 << 20;
 
-    // 64 MB of journal.
+    // 64 MB of WAL.
     private const int ManyPages = 16384;
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
@@ -41,7 +41,7 @@ internal sealed class RowFile : IRowReader
         var format = writer.QueryInt64("PRAGMA user_version");
         if (format > Format)
         {
-            throw new MetadataFormatException($"{path} has format {format}, which a newer release wrote; this one reads up to {Format}.");
+            throw new MetadataFormatException($"{path} has format {format}, written by a newer release. This release supports formats up to {Format}.");
         }
 
         _rows = new PlacedRows(writer);
@@ -52,21 +52,18 @@ internal sealed class RowFile : IRowReader
         _readers = new SqliteReaders<PlacedRows>(path, static database => new PlacedRows(database), isReadOnly: false);
     }
 
-    /// <summary>The file.</summary>
     public string Path { get; }
 
-    /// <summary>How far the rows are.</summary>
+    /// <summary>The last commit applied.</summary>
     public LogPlace Place { get; private set; }
 
-    /// <summary>The room that they take.</summary>
     public long Bytes => new FileInfo(Path).Length;
 
     /// <inheritdoc/>
     public bool IsNear => true;
 
-    /// <summary>Opens the file, and makes it where there is none.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="distrust">Called when it turns out to be damaged.</param>
+    /// <summary>Opens or creates the file.</summary>
+    /// <param name="distrust">Called when corruption is detected.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The file owns the connection.")]
     public static RowFile Open(string path, Action distrust)
     {
@@ -89,14 +86,14 @@ internal sealed class RowFile : IRowReader
         }
     }
 
-    /// <summary>True when a file has the rows of some commit.</summary>
+    /// <summary>Returns true if at least one commit has been applied to the file.</summary>
     public static bool HasRows(string path)
     {
         using var database = SqliteDatabase.Open(path, BusyTimeout);
         return database.QueryInt64("SELECT count(*) FROM sqlite_schema") > 0 && database.QueryInt64("SELECT number FROM place") > 0;
     }
 
-    /// <summary>Makes a file with the rows of another machine, on the disk on return.</summary>
+    /// <summary>Creates a replica file from a snapshot transfer. The file is durable on return.</summary>
     public static async Task CreateAsync(string path, RowTransfer rows, CancellationToken cancellationToken)
     {
         Delete(path);
@@ -125,7 +122,7 @@ internal sealed class RowFile : IRowReader
         FileCalls.SyncFile(file, path);
     }
 
-    /// <summary>Removes a file that is closed.</summary>
+    /// <summary>Deletes a closed replica file and its WAL.</summary>
     public static void Delete(string path)
     {
         foreach (var suffix in (string[])["", "-wal", "-shm"])
@@ -134,9 +131,9 @@ internal sealed class RowFile : IRowReader
         }
     }
 
-    /// <summary>Makes the changes of commits, all or nothing.</summary>
-    /// <param name="changes">New values; null removes a row.</param>
-    /// <param name="place">Where the rows stand then.</param>
+    /// <summary>Applies changes atomically.</summary>
+    /// <param name="changes">The new values. A null value deletes the row.</param>
+    /// <param name="place">The log position after the changes.</param>
     public void Apply(IEnumerable<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> changes, LogPlace place)
     {
         _writer.Execute("BEGIN IMMEDIATE");
@@ -177,16 +174,16 @@ internal sealed class RowFile : IRowReader
 
         if (_isLongJournal)
         {
-            // Little is left to fold, and nobody writes: the journal can begin anew.
+            // Checkpoint the remaining pages on the writer thread, so that SQLite can reset the WAL.
             _isLongJournal = false;
             Fold(_writer);
         }
     }
 
-    /// <summary>Reads how far the process has come that writes the file.</summary>
+    /// <summary>Reloads the log position of a file that another process writes.</summary>
     public void Refresh() => Place = _rows.FindPlace();
 
-    /// <summary>Makes sure that what the file has is on the disk, and tells how far that is. For one thread beside the one that writes.</summary>
+    /// <summary>Flushes the file to disk and returns the durable position. One thread may call this concurrently with the writer.</summary>
     public long Sync()
     {
         var position = Place.Position;
@@ -195,14 +192,14 @@ internal sealed class RowFile : IRowReader
         return position;
     }
 
-    /// <summary>Writes all that is here now to a file that is not there.</summary>
+    /// <summary>Copies the current contents to a new file.</summary>
     public void CopyTo(string path)
     {
         using var database = SqliteDatabase.Open(Path, BusyTimeout);
         database.Prepare("VACUUM INTO ?").Bind(path).Run();
     }
 
-    /// <summary>The rows as they are now, for as long as somebody reads them.</summary>
+    /// <summary>Opens a point-in-time view that stays valid until it is disposed.</summary>
     public async ValueTask<RowSnapshot> OpenSnapshotAsync(CancellationToken cancellationToken) => await RowSnapshot.OpenAsync(Path, cancellationToken);
 
     /// <inheritdoc/>
@@ -243,7 +240,7 @@ internal sealed class RowFile : IRowReader
         var journal = Path + "-wal";
         if (File.Exists(journal))
         {
-            // What is no more in the journal was folded into the database, with a sync of its own.
+            // Pages no longer in the WAL were synced when they were checkpointed.
             using var file = File.OpenHandle(journal, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
             FileCalls.SyncFile(file, journal);
             if (!_hasName)
@@ -256,7 +253,7 @@ internal sealed class RowFile : IRowReader
         }
     }
 
-    // Readers and the writer keep the rest for the next time.
+    // Pages held by readers or the writer are left for the next checkpoint.
     private static int Fold(SqliteDatabase database)
     {
         var code = raw.sqlite3_wal_checkpoint_v2(database.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out var pages, out _);

@@ -4,24 +4,27 @@ using BleepStore.Metadata.Files;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>The folder of a machine's rows: <c>rows-{number}.db</c>, of which the greatest number counts. So one file takes the place of another in one step.</summary>
+/// <summary>
+/// The directory of replica files, named <c>rows-{number}.db</c>. The highest number is current, so one rename replaces the replica atomically.
+/// </summary>
 internal sealed class RowFolder(string path)
 {
     private const string Begin = "rows-";
     private const string End = ".db";
 
-    /// <summary>The file that counts; null where there is none.</summary>
+    /// <summary>The current replica file, or null.</summary>
     public string? Latest => FindNumbers().FirstOrDefault() is > 0 and var number ? PathOf(number) : null;
 
-    /// <summary>Where the first file goes.</summary>
+    /// <summary>The path for the first replica file.</summary>
     public string First => PathOf(1);
 
     /// <summary>
-    /// True from <see cref="Recover"/> on, until the log goes on from the rows of this machine: then they are what counts, and no log or machine that says otherwise.
+    /// True from <see cref="Recover"/> until the log has been restarted. During that time, the local replica takes precedence over the log and other
+    /// nodes.
     /// </summary>
     public bool IsRecovering => File.Exists(Mark);
 
-    /// <summary>True when there are rows, or what may be such.</summary>
+    /// <summary>True if the replica has rows or cannot be read.</summary>
     public bool HasRows
     {
         get
@@ -39,8 +42,8 @@ internal sealed class RowFolder(string path)
 
     private string Mark => Path.Join(path, "recovering");
 
-    /// <summary>Makes the rows of this machine those of the cluster, at its next start.</summary>
-    /// <exception cref="MetadataUnavailableException">The server runs.</exception>
+    /// <summary>Makes the local replica authoritative at the next startup.</summary>
+    /// <exception cref="MetadataUnavailableException">The server is running.</exception>
     public void Recover()
     {
         using var _ = DirectoryLock.Acquire(path);
@@ -48,10 +51,9 @@ internal sealed class RowFolder(string path)
         FileCalls.SyncDirectory(path);
     }
 
-    /// <summary>The log goes on from here.</summary>
     public void EndRecovery() => File.Delete(Mark);
 
-    /// <summary>Writes the rows of another machine to a file that does not count yet.</summary>
+    /// <summary>Writes a snapshot transfer to a temporary file and returns its path.</summary>
     public async Task<string> ReceiveAsync(RowTransfer rows, CancellationToken cancellationToken)
     {
         var arriving = Path.Join(path, "arriving");
@@ -59,7 +61,7 @@ internal sealed class RowFolder(string path)
         return arriving;
     }
 
-    /// <summary>Lets a file count that arrived, and removes the former ones, which are closed.</summary>
+    /// <summary>Makes a received file current and deletes the previous files, which must be closed.</summary>
     public void Adopt(string arrived)
     {
         var former = FindNumbers().ToArray();
@@ -73,7 +75,7 @@ internal sealed class RowFolder(string path)
 
     private string PathOf(int number) => Path.Join(path, string.Create(CultureInfo.InvariantCulture, $"{Begin}{number}{End}"));
 
-    /// <summary>The numbers that are there, the latest first.</summary>
+    /// <summary>Lists the file numbers, highest first.</summary>
     private IEnumerable<int> FindNumbers()
         => Directory.EnumerateFiles(path, Begin + "*" + End)
             .Select(file => int.TryParse(Path.GetFileNameWithoutExtension(file).AsSpan(Begin.Length), CultureInfo.InvariantCulture, out var number) ? number : 0)

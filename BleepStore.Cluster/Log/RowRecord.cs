@@ -4,30 +4,30 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>Where the rows of a machine stand.</summary>
-/// <param name="Position">Position of the last commit that they have; 0 for none.</param>
-/// <param name="Number">How many they have.</param>
-/// <param name="Head">The head that it left.</param>
+/// <summary>Identifies the last commit applied to a replica.</summary>
+/// <param name="Position">The commit's log position, or 0 if there is none.</param>
+/// <param name="Number">The consecutive commit number.</param>
+/// <param name="Head">The head after the commit.</param>
 internal sealed record LogPlace(long Position, long Number, ReadOnlyMemory<byte> Head)
 {
-    /// <summary>Before the first commit.</summary>
+    /// <summary>The state before the first commit.</summary>
     public static readonly LogPlace None = new(0, 0, default);
 }
 
-/// <summary>Changes of rows as bytes, in the log and between machines.</summary>
+/// <summary>Encodes row changes for the commit log and for snapshot transfers.</summary>
 internal static class RowRecord
 {
     private const int Head = 1;
     private const int Value = 2;
 
-    // Of the value before it; none stands for an empty one.
+    // The key for the preceding value field. A missing value field means an empty value.
     private const int PutKey = 3;
     private const int DeletedKey = 4;
     private const int Position = 5;
     private const int Number = 6;
     private const int StandsForRows = 7;
 
-    /// <summary>A commit.</summary>
+    /// <summary>Encodes a commit.</summary>
     public static byte[] Encode(RecordWriter writer, ReadOnlySpan<byte> head, IEnumerable<KeyValuePair<RowKey, RowChange>> changes)
     {
         writer.Begin();
@@ -48,7 +48,7 @@ internal static class RowRecord
         return writer.Written.ToArray();
     }
 
-    /// <summary>The first commit of a log that begins with rows which lie elsewhere.</summary>
+    /// <summary>Encodes a placeholder commit that starts a log from rows stored elsewhere.</summary>
     public static byte[] EncodeFirst(RecordWriter writer, ReadOnlySpan<byte> head)
     {
         writer.Begin();
@@ -57,7 +57,7 @@ internal static class RowRecord
         return writer.Written.ToArray();
     }
 
-    /// <summary>Rows as they are.</summary>
+    /// <summary>Encodes a page of snapshot rows.</summary>
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, IEnumerable<StoredRow> rows)
     {
         writer.Begin();
@@ -70,7 +70,7 @@ internal static class RowRecord
         return writer.Written;
     }
 
-    /// <summary>Where rows stand.</summary>
+    /// <summary>Encodes a replica's log position.</summary>
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, LogPlace place)
     {
         writer.Begin();
@@ -80,7 +80,6 @@ internal static class RowRecord
         return writer.Written;
     }
 
-    /// <summary>Reads where rows stand.</summary>
     public static LogPlace DecodePlace(ReadOnlySpan<byte> record)
     {
         var place = LogPlace.None;
@@ -98,7 +97,7 @@ internal static class RowRecord
         return place;
     }
 
-    /// <summary>True for what <see cref="EncodeFirst"/> wrote.</summary>
+    /// <summary>Returns true for a record written by <see cref="EncodeFirst"/>.</summary>
     public static bool IsFirst(ReadOnlySpan<byte> record)
     {
         var reader = RecordReader.Open(record);
@@ -113,15 +112,15 @@ internal static class RowRecord
         return false;
     }
 
-    /// <summary>The head that a commit left.</summary>
+    /// <summary>Returns the head stored in a commit.</summary>
     public static ReadOnlySpan<byte> HeadOf(ReadOnlySpan<byte> record)
     {
         var reader = RecordReader.Open(record);
         return reader.Next(out var field) && field == Head ? reader.Bytes() : [];
     }
 
-    /// <summary>Adds the changes of a record to earlier ones, whose place they take.</summary>
-    /// <exception cref="LogForgottenException">It stands for rows that are not there.</exception>
+    /// <summary>Merges a record's changes into earlier ones. The later change to a key wins.</summary>
+    /// <exception cref="LogForgottenException">The record is a placeholder, so the replica needs a snapshot.</exception>
     public static void Gather(ReadOnlyMemory<byte> record, Dictionary<RowKey, ReadOnlyMemory<byte>?> changes)
     {
         var value = ReadOnlyMemory<byte>.Empty;
@@ -147,7 +146,7 @@ internal static class RowRecord
         }
     }
 
-    /// <summary>Stores the rows of a record.</summary>
+    /// <summary>Inserts a page of snapshot rows.</summary>
     public static void Put(ReadOnlySpan<byte> record, RowQueries rows)
     {
         ReadOnlySpan<byte> value = [];

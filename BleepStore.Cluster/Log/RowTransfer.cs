@@ -4,10 +4,10 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>All rows of the store on their way to a machine.</summary>
-/// <param name="place">Where they stand.</param>
-/// <param name="read">Gives the next ones as a record, valid until the next call; null when those were all.</param>
-/// <param name="source">Is disposed with the transfer.</param>
+/// <summary>Streams a full metadata snapshot between nodes.</summary>
+/// <param name="place">The log position of the snapshot.</param>
+/// <param name="read">Returns the next record, valid until the next call, or null at the end.</param>
+/// <param name="source">Disposed with the transfer.</param>
 internal sealed class RowTransfer(LogPlace place, Func<CancellationToken, ValueTask<ReadOnlyMemory<byte>?>> read, IAsyncDisposable? source = null) : IAsyncDisposable
 {
     private const int RowsPerRecord = 500;
@@ -15,10 +15,9 @@ internal sealed class RowTransfer(LogPlace place, Func<CancellationToken, ValueT
     private static readonly RowKey First = new([0]);
     private static readonly RowKey End = new([byte.MaxValue]);
 
-    /// <summary>Where they stand.</summary>
     public LogPlace Place => place;
 
-    /// <summary>Sends all rows of a snapshot: records with their lengths, first where the rows stand, in the end an empty one.</summary>
+    /// <summary>Sends a snapshot as length-prefixed records: the log position, the pages of rows, and an empty terminator.</summary>
     public static async Task SendAsync(RowSnapshot rows, Stream target, CancellationToken cancellationToken)
     {
         var writer = new RecordWriter();
@@ -47,8 +46,8 @@ internal sealed class RowTransfer(LogPlace place, Func<CancellationToken, ValueT
         }
     }
 
-    /// <summary>Begins to read what another machine sends. The transfer owns the stream.</summary>
-    /// <exception cref="IOException">It ends too early.</exception>
+    /// <summary>Starts receiving a snapshot. The transfer takes ownership of the stream.</summary>
+    /// <exception cref="IOException">The stream is truncated.</exception>
     public static async Task<RowTransfer> ReceiveAsync(Stream stream, CancellationToken cancellationToken)
     {
         try
@@ -56,7 +55,7 @@ internal sealed class RowTransfer(LogPlace place, Func<CancellationToken, ValueT
             var records = new SentRecords(stream);
             return await records.ReadAsync(cancellationToken) is { } first
                 ? new RowTransfer(RowRecord.DecodePlace(first.Span), records.ReadAsync, stream)
-                : throw new IOException("Another machine sent no rows.");
+                : throw new IOException("The peer sent an empty metadata snapshot.");
         }
         catch
         {
@@ -65,7 +64,7 @@ internal sealed class RowTransfer(LogPlace place, Func<CancellationToken, ValueT
         }
     }
 
-    /// <summary>The next rows, valid until the next ones are read; null when those were all.</summary>
+    /// <summary>Returns the next record, valid until the next call, or null at the end.</summary>
     public ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken) => read(cancellationToken);
 
     /// <inheritdoc/>
@@ -83,7 +82,7 @@ internal sealed class RowTransfer(LogPlace place, Func<CancellationToken, ValueT
             var length = BinaryPrimitives.ReadInt32BigEndian(_buffer);
             if (length is < 0 or > LongestRecord)
             {
-                throw new IOException("Another machine sent what are no rows.");
+                throw new IOException("The peer sent a metadata snapshot with an invalid record length.");
             }
 
             if (length > _buffer.Length)

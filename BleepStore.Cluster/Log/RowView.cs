@@ -2,12 +2,8 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>
-/// The rows of this machine as they are read: those of its file, under the commits that are not written yet. Who wants a commit that did not come yet waits for it a
-/// little.
-/// </summary>
-/// <param name="time">The time.</param>
-/// <param name="onSilence">Called where nothing came for as long as somebody waits.</param>
+/// <summary>Reads the local replica, overlaying buffered commits on the file. A read that needs a later commit waits briefly for it.</summary>
+/// <param name="onSilence">Called when a read times out and no commit arrived during the wait.</param>
 internal sealed class RowView(TimeProvider time, Action onSilence)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
@@ -20,17 +16,17 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
     private long _position;
     private long _heardAt;
 
-    /// <summary>Why there is nothing new, in words; empty where nothing is known to be wrong.</summary>
+    /// <summary>The error that is blocking replication, or an empty string.</summary>
     public string Trouble { get; set; } = "";
 
-    /// <summary>The file; null while none is known to belong to the log.</summary>
+    /// <summary>The replica file, or null until it has been verified against the log.</summary>
     public RowFile? File => _file;
 
-    /// <summary>Position of the last commit that came from the log.</summary>
+    /// <summary>The position of the last commit received.</summary>
     public long Arrived => _commits?.Position ?? 0;
 
-    /// <summary>The rows of some keys, each with the commit at a position or a later one.</summary>
-    /// <exception cref="RowStoreException">They are not there yet.</exception>
+    /// <summary>Reads rows as of a log position or later.</summary>
+    /// <exception cref="RowStoreException">The replica did not reach the position in time.</exception>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, long position, CancellationToken cancellationToken)
     {
         if (TryView(position) is not { } view)
@@ -52,7 +48,7 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
 
         if (others is not null)
         {
-            // What is not among the gathered ones was in the file before they were looked through.
+            // Any change missing from the buffer had already been written to the file.
             var rows = await file.ReadAsync(others.Count == keys.Count ? keys : [.. others.Select(i => keys[i])], withCompanions: false, cancellationToken);
             for (var i = 0; i < rows.Count; i++)
             {
@@ -63,8 +59,8 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
         return found;
     }
 
-    /// <summary>The file, with the commit at a position.</summary>
-    /// <exception cref="RowStoreException">It does not have it yet.</exception>
+    /// <summary>Waits for the file to reach a position.</summary>
+    /// <exception cref="RowStoreException">The file did not reach the position in time.</exception>
     public async ValueTask<RowFile> ReachAsync(long position, CancellationToken cancellationToken)
     {
         if (TryReach(position) is { } file)
@@ -82,7 +78,7 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
         }
     }
 
-    /// <summary>Waits for a head after a position; null where none came in time.</summary>
+    /// <summary>Waits for a head after a position. Returns null on timeout.</summary>
     public async ValueTask<HeadRow?> WaitForHeadAsync(long position, TimeSpan patience, CancellationToken cancellationToken)
     {
         var arrived = _arrived.WaitForAsync(position + 1);
@@ -102,10 +98,10 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
         HeadRow? FindHead() => _commits?.Place is { } place && place.Position > position ? new HeadRow(place.Position, place.Head) : null;
     }
 
-    /// <summary>The file, if it goes past a position; else null.</summary>
+    /// <summary>Returns the file if it is past a position, otherwise null.</summary>
     public RowFile? FindPast(long position) => TryReach(position + 1);
 
-    /// <summary>Reads also what is gathered from now on; null for nothing.</summary>
+    /// <summary>Sets or clears the commit buffer to overlay on the file.</summary>
     public void Use(GatheredCommits? commits)
     {
         lock (_gate)
@@ -116,14 +112,14 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
         commits?.Want(_written.Farthest);
     }
 
-    /// <summary>More was gathered.</summary>
+    /// <summary>Signals that commits up to a position have been buffered.</summary>
     public void Arrive(long position)
     {
         Volatile.Write(ref _heardAt, time.GetTimestamp());
         _arrived.Reach(position);
     }
 
-    /// <summary>Reads from a file that has nothing yet, unless there is one already.</summary>
+    /// <summary>Starts reading from an empty file, unless a file is already set.</summary>
     public void Begin(RowFile file)
     {
         lock (_gate)
@@ -132,7 +128,7 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
         }
     }
 
-    /// <summary>The file has come to a position; null while there is none to read.</summary>
+    /// <summary>Publishes the file and its position. A null file makes the replica unavailable.</summary>
     public void Use(RowFile? file, long position)
     {
         lock (_gate)
@@ -178,7 +174,7 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
         }
         catch (TimeoutException)
         {
-            // A member of etcd that was cut off says nothing, and its connection stays: another one may tell more.
+            // A partitioned etcd member keeps its connection open but sends nothing. Reconnect to try another member.
             if (time.GetElapsedTime(Volatile.Read(ref _heardAt)) > Patience)
             {
                 onSilence();
@@ -193,5 +189,5 @@ internal sealed class RowView(TimeProvider time, Action onSilence)
         }
     }
 
-    private RowStoreException Behind() => new(RowStoreFault.Unavailable, Trouble is { Length: > 0 } trouble ? trouble : "This machine does not have the latest metadata yet.");
+    private RowStoreException Behind() => new(RowStoreFault.Unavailable, Trouble is { Length: > 0 } trouble ? trouble : "This node does not have the latest metadata yet.");
 }

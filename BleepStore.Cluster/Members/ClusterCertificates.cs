@@ -8,10 +8,7 @@ using BleepStore.Metadata.Files;
 
 namespace BleepStore.Cluster.Members;
 
-/// <summary>
-/// Lets machines that know the same secret recognise each other: each derives the key of one certificate authority from it, and signs a certificate of its own
-/// at every start. Connections are then encrypted, and both sides prove who they are.
-/// </summary>
+/// <summary>Provides mutual TLS between nodes. Each node derives the same CA key from the cluster secret and issues its own certificate at startup.</summary>
 public sealed class ClusterCertificates : IDisposable
 {
     private const int ScalarBytes = 32;
@@ -22,20 +19,20 @@ public sealed class ClusterCertificates : IDisposable
 
     private ClusterCertificates(X509Certificate2 authority, X509Certificate2 own) => (_authority, Own) = (authority, own);
 
-    /// <summary>This machine's certificate with its key.</summary>
+    /// <summary>The node's certificate, including its private key.</summary>
     public X509Certificate2 Own { get; }
 
-    /// <summary>How this process connects to other machines.</summary>
+    /// <summary>The TLS options for connecting to other nodes.</summary>
     public SslClientAuthenticationOptions ClientOptions => new()
     {
         ClientCertificates = [Own],
         RemoteCertificateValidationCallback = (_, certificate, _, _) => IsMember(certificate),
     };
 
-    /// <summary>Makes a certificate for a machine of the cluster.</summary>
-    /// <param name="secret">What all machines know.</param>
-    /// <param name="host">Where others reach this one.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Issues a node certificate.</summary>
+    /// <param name="secret">The cluster secret.</param>
+    /// <param name="host">The node's advertised host name or IP address.</param>
+    /// <param name="now">The current time.</param>
     public static ClusterCertificates Create(string secret, string host, DateTimeOffset now)
     {
         using var authorityKey = ECDsa.Create(new ECParameters { Curve = ECCurve.NamedCurves.nistP256, D = DeriveScalar(secret) });
@@ -55,7 +52,7 @@ public sealed class ClusterCertificates : IDisposable
             names.AddDnsName(host);
         }
 
-        // etcd compares the address that a member calls from, too, which may be another one of its machine.
+        // etcd also checks a peer's source address, which can be any local address.
         var own = NetworkInterface.GetAllNetworkInterfaces().SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(address => address.Address);
         foreach (var address in own.Append(IPAddress.Loopback).Append(advertised ?? IPAddress.Loopback).Distinct())
         {
@@ -67,7 +64,7 @@ public sealed class ClusterCertificates : IDisposable
         return new ClusterCertificates(authority, signed.CopyWithPrivateKey(key));
     }
 
-    /// <summary>True for a certificate that a machine of this cluster made.</summary>
+    /// <summary>Returns true if the certificate was issued by the cluster CA.</summary>
     public bool IsMember(X509Certificate? certificate)
     {
         if (certificate is null)
@@ -83,7 +80,7 @@ public sealed class ClusterCertificates : IDisposable
         return chain.Build(copy);
     }
 
-    /// <summary>Writes them as etcd reads them; the key for this user alone.</summary>
+    /// <summary>Writes the certificates and key as PEM files for etcd, readable only by the current user.</summary>
     public (string Authority, string Certificate, string Key) Write(string directory)
     {
         Directory.CreateDirectory(directory);
@@ -105,7 +102,7 @@ public sealed class ClusterCertificates : IDisposable
         Own.Dispose();
     }
 
-    // Below the order of the curve, as all numbers whose first 32 bits are not all ones.
+    // The scalar must be less than the order of P-256, which holds unless its first 32 bits are all ones.
     private static byte[] DeriveScalar(string secret)
     {
         for (byte attempt = 0; ; attempt++)

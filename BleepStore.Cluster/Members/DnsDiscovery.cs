@@ -5,19 +5,19 @@ using BleepStore.Cluster.Peers;
 
 namespace BleepStore.Cluster.Members;
 
-/// <summary>A name that DNS has for all machines of a cluster, asked by one that knows none.</summary>
-/// <param name="Name">The name.</param>
-/// <param name="Port">The first port of each.</param>
-/// <param name="Machines">How many make the cluster.</param>
-/// <param name="RefreshInterval">Time between two looks while some are missing.</param>
+/// <summary>Settings for discovering cluster nodes through DNS.</summary>
+/// <param name="Name">A DNS name that resolves to all nodes.</param>
+/// <param name="Port">The peer API port of every node.</param>
+/// <param name="Machines">The number of nodes required to bootstrap the cluster.</param>
+/// <param name="RefreshInterval">The interval between lookups while nodes are missing.</param>
 public sealed record DnsDiscovery(string Name, int Port, int Machines, TimeSpan RefreshInterval)
 {
-    /// <summary>Asks DNS; replaced by tests.</summary>
+    /// <summary>Resolves a name. Tests replace this.</summary>
     internal Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = static (name, cancellationToken) => Dns.GetHostAddressesAsync(name, cancellationToken);
 
     /// <summary>
-    /// Finds the other machines: each tells its id and where it is reached, as addresses that DNS knows may change. Waits until all are there that make a cluster, or somebody is part of
-    /// one already.
+    /// Waits until all expected nodes respond or one of them already belongs to a cluster. Returns their advertised IDs and addresses, because
+    /// resolved IP addresses may change.
     /// </summary>
     internal async Task<ImmutableArray<ClusterPeer>> FindOthersAsync(
         ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, Action<string> say, CancellationToken cancellationToken)
@@ -32,8 +32,8 @@ public sealed record DnsDiscovery(string Name, int Port, int Machines, TimeSpan 
             }
 
             var found = others.Length < Machines
-                ? $"{Name} leads to {others.Length + 1} of the {Machines} machines that make the cluster (cluster.dns.machines): this one waits for the others."
-                : $"{Name} leads to {others.Length + 1} new machines, and {Machines} make the cluster (cluster.dns.machines): this one waits until they agree.";
+                ? $"Waiting for more nodes: {Name} resolves to {others.Length + 1} of the {Machines} nodes required by cluster.dns.machines."
+                : $"{Name} resolves to {others.Length + 1} new nodes, but cluster.dns.machines is {Machines}. Waiting until the numbers match.";
             if (found != said)
             {
                 say(said = found);
@@ -49,7 +49,7 @@ public sealed record DnsDiscovery(string Name, int Port, int Machines, TimeSpan 
         }
         catch (SocketException)
         {
-            // Nobody is there yet.
+            // The name has no records yet.
             return [];
         }
     }

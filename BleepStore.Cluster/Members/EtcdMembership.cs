@@ -8,13 +8,12 @@ using MembersClient = BleepStore.Metadata.Etcd.Api.Cluster.ClusterClient;
 namespace BleepStore.Cluster.Members;
 
 /// <summary>
-/// Who takes part in a cluster whose machines run an etcd: its members. The configuration of a machine says where it finds some of them, and where all are when the cluster is made.
+/// Uses etcd's member list as the cluster membership when each node runs an etcd member. The configured peers serve only for bootstrap and as seeds.
 /// </summary>
-/// <param name="asked">The machines that are asked.</param>
-/// <param name="certificates">How they know this one.</param>
+/// <param name="asked">The nodes to query.</param>
 internal sealed class EtcdMembership(IEnumerable<ClusterPeer> asked, ClusterCertificates certificates) : IMembership
 {
-    // Members are changed only while the cluster is healthy, which takes some seconds after each change.
+    // etcd rejects membership changes until it is healthy, which takes a few seconds after each change.
     private const int MostAttempts = 30;
     private const char BeforeZone = '@';
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -28,7 +27,7 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> asked, ClusterCert
         return lists.OfType<MemberListResponse>().MaxBy(list => list.Header.RaftTerm) is { } known ? Read(known.Members) : null;
     }
 
-    /// <summary>True when one of them has a leader.</summary>
+    /// <summary>Returns true if any queried member has a leader.</summary>
     public async Task<bool> HasLeaderAsync(CancellationToken cancellationToken)
         => (await _etcd.AskAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken))
             .Any(status => status is { Leader: > 0 });
@@ -68,10 +67,10 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> asked, ClusterCert
     /// <inheritdoc/>
     public void Dispose() => _etcd.Dispose();
 
-    /// <summary>The name of a machine as a member: its id, and its zone where it has one, so that all know it.</summary>
+    /// <summary>Returns a node's etcd member name. It includes the zone so that other nodes learn it.</summary>
     public static string NameOf(ClusterPeer peer) => peer.Zone is null ? peer.Id : $"{peer.Id}{BeforeZone}{peer.Zone}";
 
-    /// <summary>An address as etcd has it.</summary>
+    /// <summary>Formats a URL as etcd expects it.</summary>
     public static string TextOf(Uri url) => url.GetLeftPart(UriPartial.Authority);
 
     private static ClusterNodeStatus Describe(ClusterMember member, StatusResponse? status, MachineRows rows) => new(

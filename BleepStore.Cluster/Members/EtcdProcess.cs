@@ -7,7 +7,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Members;
 
-/// <summary>The etcd of this machine: started again when it ends, and ended with this process, however that ends.</summary>
+/// <summary>Supervises the local etcd process: restarts it when it exits, and stops it when this process exits or crashes.</summary>
 internal sealed class EtcdProcess : IDisposable
 {
     private const string Program = "etcd";
@@ -23,32 +23,29 @@ internal sealed class EtcdProcess : IDisposable
     private readonly Action<string> _fatal;
     private readonly string _data;
 
-    // Kept between attempts: where much starts at once, the first connection takes longer than one of them.
+    // Reused across attempts, because under load the first connection can take longer than one attempt.
     private readonly EtcdMembership _own;
     private readonly EtcdMembership _others;
     private readonly CancellationTokenSource _ended = new();
     private readonly Thread _thread;
     private volatile Process? _process;
 
-    /// <summary>Starts it, as a new member where this machine is new or was emptied.</summary>
-    /// <param name="settings">This machine in its cluster.</param>
-    /// <param name="certificates">How members know each other.</param>
-    /// <param name="hasBlobs">True when this machine has served the store before.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="say">Takes lines of etcd, and what is done about members.</param>
-    /// <param name="fatal">Called once when this machine takes part no more.</param>
+    /// <summary>Starts etcd. A new or wiped node joins as a new member.</summary>
+    /// <param name="hasBlobs">True if the node has served this store before.</param>
+    /// <param name="say">Receives etcd output and membership messages.</param>
+    /// <param name="fatal">Called once if the node is removed from the cluster.</param>
     public EtcdProcess(ClusterSettings settings, ClusterCertificates certificates, bool hasBlobs, TimeProvider time, Action<string> say, Action<string> fatal)
     {
         (_settings, _certificates, _hasBlobs, _time, _say, _fatal) = (settings, certificates, hasBlobs, time, say, fatal);
         _data = Path.Join(settings.Directory, "etcd");
         _own = new EtcdMembership([settings.Self], certificates);
         _others = new EtcdMembership(KnownMachines.OthersOf(settings), certificates);
-        // The kernel ends it when the thread that started it does: so that one waits for it.
+        // The parent-death signal fires when the starting thread exits, so that thread must outlive etcd.
         _thread = new Thread(Run) { IsBackground = true, Name = Program };
         _thread.Start();
     }
 
-    /// <summary>True when this machine was never part of a cluster that was made.</summary>
+    /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
     public static bool IsNew(ClusterSettings settings) => File.Exists(PathOfUnmade(settings)) || !Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
 
     /// <inheritdoc/>
@@ -68,7 +65,7 @@ internal sealed class EtcdProcess : IDisposable
             }
             catch (InvalidOperationException)
             {
-                // It ended by itself.
+                // The process has already exited.
             }
         }
 
@@ -104,7 +101,7 @@ internal sealed class EtcdProcess : IDisposable
             }
             catch (System.ComponentModel.Win32Exception)
             {
-                _say("A cluster needs the program etcd, 3.4 or later: install the package etcd-server.");
+                _say("Failed to start etcd. Cluster mode requires etcd 3.4 or later; install the etcd-server package.");
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
@@ -118,7 +115,7 @@ internal sealed class EtcdProcess : IDisposable
         }
     }
 
-    /// <summary>Waits for its end, and notes when this member has seen a leader: from then on its cluster is made.</summary>
+    /// <summary>Waits for etcd to exit. Marks the cluster as bootstrapped once the member has seen a leader.</summary>
     private void WaitForEnd(Process process)
     {
         while (File.Exists(PathOfUnmade(_settings)) && !process.WaitForExit(LookForLeader))
@@ -146,7 +143,7 @@ internal sealed class EtcdProcess : IDisposable
         var (members, isNew) = (_settings.All.Select(peer => $"{EtcdMembership.NameOf(peer)}={Text(peer.EtcdPeer)}").ToImmutableArray(), true);
         if (!Directory.Exists(Path.Join(_data, "member", "wal")))
         {
-            // What a start left that was refused is in the way of the next one.
+            // Files left by a failed start would block the next one.
             if (Directory.Exists(_data))
             {
                 Directory.Delete(_data, recursive: true);
@@ -160,7 +157,7 @@ internal sealed class EtcdProcess : IDisposable
             }
         }
 
-        // Nobody else counts any more who was a member.
+        // Recovery drops all other members.
         string[] alone = isRecovering ? ["--force-new-cluster"] : [];
         var (authority, certificate, key) = _certificates.Write(Path.Join(_settings.Directory, "tls"));
         return
@@ -174,9 +171,9 @@ internal sealed class EtcdProcess : IDisposable
             "--peer-client-cert-auth", "--peer-trusted-ca-file", authority, "--peer-cert-file", certificate, "--peer-key-file", key,
             "--client-cert-auth", "--trusted-ca-file", authority, "--cert-file", certificate, "--key-file", key,
             "--election-timeout", Text(_settings.ElectionTimeoutMs), "--heartbeat-interval", Text(_settings.HeartbeatIntervalMs), "--pre-vote",
-            // The log forgets by itself what all machines have.
+            // Automatic compaction is off because only the nodes know which commits they still need.
             "--quota-backend-bytes", "8589934592", "--auto-compaction-retention", "0",
-            // Members keep the last 5,000 entries beyond that many in memory.
+            // etcd keeps this many entries in memory, plus 5,000.
             "--snapshot-count", "1000",
             "--max-request-bytes", "16777216",
             "--logger", "zap", "--log-level", "error",
@@ -184,17 +181,17 @@ internal sealed class EtcdProcess : IDisposable
         ];
     }
 
-    /// <summary>True when the others go on without this machine.</summary>
+    /// <summary>Returns true if this node is no longer in the member list.</summary>
     private async Task<bool> WasRemovedAsync(CancellationToken cancellationToken)
     {
-        // Others than at the start may be there.
+        // The peers may have changed since startup.
         using var others = new EtcdMembership(KnownMachines.OthersOf(_settings), _certificates);
         return await others.FindAsync(cancellationToken) is { Length: > 0 } members && members.All(member => member.Peer.EtcdPeer != _settings.Self.EtcdPeer);
     }
 
     /// <summary>
-    /// An emptied member that came back under its old name would have forgotten what it promised. So it is taken out, and added as a new one: the others, who have to be
-    /// a majority, bring it up to date. One that was no member waits until somebody adds it.
+    /// Determines the initial member list. A wiped member has lost its Raft votes and log, so it is removed and added under a new identity, which
+    /// requires a quorum. A node that was never a member waits to be added.
     /// </summary>
     private async Task<(ImmutableArray<string> Members, bool IsNew)> JoinAsync(ImmutableArray<string> configured, CancellationToken cancellationToken)
     {
@@ -207,7 +204,7 @@ internal sealed class EtcdProcess : IDisposable
         {
             await RequireAllNewAsync(cancellationToken);
             return _hasBlobs
-                ? throw new IOException($"This machine has served the store before, but the folder {_settings.Directory} is empty here and on all others: bring one back from a backup.")
+                ? throw new IOException($"This node has served the store before, but {_settings.Directory} is empty on every node. Restore it from a backup on one node.")
                 : (configured, true);
         }
 
@@ -220,11 +217,11 @@ internal sealed class EtcdProcess : IDisposable
         var former = known.FirstOrDefault(member => member.Peer.EtcdPeer == address);
         if (former is { HasServed: false, Peer.Id.Length: > 0 })
         {
-            // The cluster is being made, and this is its turn.
+            // The cluster is bootstrapping, and this node is an initial member.
             return (NamesOf(known), true);
         }
 
-        // Killed between the two steps, it goes on with the second.
+        // The marker lets a node that crashed between removal and re-adding finish the replacement.
         var replacing = Path.Join(_settings.Directory, "replacing");
         if (former is null && !File.Exists(replacing))
         {
@@ -233,7 +230,7 @@ internal sealed class EtcdProcess : IDisposable
 
         if (former is { HasServed: true })
         {
-            _say($"etcd: this machine was emptied and takes part as a new member from now on, in the place of {former.Number:x}");
+            _say($"etcd: this node's data directory was emptied; rejoining as a new member in place of {former.Number:x}");
             Directory.CreateDirectory(_settings.Directory);
             await File.WriteAllTextAsync(replacing, "", cancellationToken);
             await _others.RemoveAsync(former, cancellationToken);
@@ -246,7 +243,7 @@ internal sealed class EtcdProcess : IDisposable
             File.Delete(replacing);
         }
 
-        var members = await _others.FindAsync(cancellationToken) ?? throw new IOException("The other machines of the cluster do not answer any more.");
+        var members = await _others.FindAsync(cancellationToken) ?? throw new IOException("Lost contact with the other cluster nodes.");
         return (NamesOf(members), false);
 
         ImmutableArray<string> NamesOf(ImmutableArray<ClusterMember> machines)
@@ -254,8 +251,8 @@ internal sealed class EtcdProcess : IDisposable
     }
 
     /// <summary>
-    /// A cluster is made when all its machines are there and none was ever part of one. Had fewer to agree, an emptied machine that meets nobody who serves would begin anew under its
-    /// old identity, and with it what the others have could be lost.
+    /// Allows bootstrap only if every node is reachable and new. Otherwise, a wiped node could start an empty cluster under its old identity and
+    /// cause data loss.
     /// </summary>
     private async Task RequireAllNewAsync(CancellationToken cancellationToken)
     {
@@ -266,19 +263,19 @@ internal sealed class EtcdProcess : IDisposable
             {
                 if (!(await client.FindStateAsync(cancellationToken)).IsNew)
                 {
-                    throw new IOException($"This machine waits until the others of its cluster serve again: {peer.Addr} was part of one before.");
+                    throw new IOException($"Waiting for the existing cluster to become available: {peer.Addr} is already a member.");
                 }
             }
             catch (HttpRequestException e)
             {
-                throw new IOException($"This machine waits for {peer.Addr}: a cluster is made when all of its machines are there.", e);
+                throw new IOException($"Waiting for {peer.Addr}: all nodes must be reachable to bootstrap a cluster.", e);
             }
         }
     }
 
     private void Say(string? line)
     {
-        // Its Raft tells of every vote, whatever the level.
+        // etcd logs every Raft vote regardless of the log level.
         if (!string.IsNullOrWhiteSpace(line) && !line.Contains(" INFO: ", StringComparison.Ordinal))
         {
             _say($"etcd: {line}");

@@ -3,43 +3,40 @@ using BleepStore.Cluster.Peers;
 
 namespace BleepStore.Cluster.Members;
 
-/// <summary>A machine that takes part.</summary>
-/// <param name="Number">Its number, which no other ever has.</param>
-/// <param name="Peer">Where it is; its id is empty while one that was added has not started.</param>
-/// <param name="HasServed">False until it has started, with the others or after them.</param>
-/// <param name="IsLearning">True while it is no part of a majority, since it has yet to get what the others have.</param>
+/// <summary>A cluster member.</summary>
+/// <param name="Number">A unique member ID that is never reused.</param>
+/// <param name="Peer">The node's address. Its ID is empty if it was added but has not started.</param>
+/// <param name="HasServed">True once the member has started.</param>
+/// <param name="IsLearning">True while the member is catching up and does not count toward the quorum.</param>
 internal sealed record ClusterMember(ulong Number, ClusterPeer Peer, bool HasServed, bool IsLearning = false);
 
-/// <summary>Who takes part in a cluster. A change that fails is a <see cref="Metadata.Shared.RowStoreException"/>.</summary>
+/// <summary>Reads and changes cluster membership. A failed change throws <see cref="Metadata.Shared.RowStoreException"/>.</summary>
 internal interface IMembership : IDisposable
 {
-    /// <summary>All machines; null where nobody answers who knows.</summary>
+    /// <summary>Returns all members, or null if the list is unavailable.</summary>
     Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken);
 
-    /// <summary>Adds a machine, which is to start then. It counts for no majority before it has caught up.</summary>
+    /// <summary>Adds a node as a learner. Start the node afterward.</summary>
     Task AddAsync(ClusterPeer peer, CancellationToken cancellationToken);
 
-    /// <summary>Makes a machine part of the majority, unless it has yet to catch up.</summary>
+    /// <summary>Promotes a learner to a voter if it has caught up.</summary>
     Task TryPromoteAsync(ClusterMember member, CancellationToken cancellationToken);
 
-    /// <summary>Takes a machine out. It counts no more, whatever it believes.</summary>
+    /// <summary>Removes a member, even if it is unreachable.</summary>
     Task RemoveAsync(ClusterMember member, CancellationToken cancellationToken);
 
-    /// <summary>Says how each machine is.</summary>
-    /// <param name="self">This one.</param>
-    /// <param name="members">All of them.</param>
-    /// <param name="rows">What each has of the metadata; null for those that do not answer.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Reports the status of each member.</summary>
+    /// <param name="rows">Each member's replica status, or null if it is unreachable.</param>
     Task<ClusterStatus> DescribeAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<MachineRows?> rows, CancellationToken cancellationToken);
 
-    /// <summary>Why a machine ends that others took out.</summary>
+    /// <summary>The error for a node that was removed.</summary>
     static string TakenOut(ClusterPeer self)
-        => $"This machine was taken out of its cluster. To take part again it needs empty folders, and bleepstore cluster add {self.Addr} on another machine";
+        => $"This node was removed from the cluster. To rejoin, empty its data directories and run this on another node: bleepstore cluster add {self.Addr}";
 
-    /// <summary>Why a machine waits that nobody let in.</summary>
-    static string NotAdded(ClusterPeer self) => $"This machine is not in the cluster yet. On one that is: bleepstore cluster add {self.Addr}";
+    /// <summary>The error for a node that has not been added.</summary>
+    static string NotAdded(ClusterPeer self) => $"This node is not in the cluster yet. Run this on an existing member: bleepstore cluster add {self.Addr}";
 
-    /// <summary>Why a machine waits whose id another one has.</summary>
+    /// <summary>The error for a node whose ID is in use.</summary>
     static string NameIsTaken(ClusterPeer namesake, ClusterPeer self)
-        => $"There is a machine {namesake.Id} at {namesake.Addr} already. To put this one in its place: bleepstore cluster replace {namesake.Id} {self.Addr}";
+        => $"Node {namesake.Id} already exists at {namesake.Addr}. To replace it with this node, run: bleepstore cluster replace {namesake.Id} {self.Addr}";
 }

@@ -4,18 +4,18 @@ using BleepStore.Cluster.Peers;
 namespace BleepStore.Cluster.Members;
 
 /// <summary>
-/// The other machines that this one can ask: those of its configuration, and those that it saw last, which a file remembers. So no configuration has to be changed
-/// when others come and go.
+/// Combines the configured peers with the last known membership, which is saved in a file. Membership changes therefore need no configuration
+/// changes.
 /// </summary>
 internal static class KnownMachines
 {
     private const string Name = "machines";
 
-    /// <summary>All that are known, this one left out.</summary>
+    /// <summary>Returns all known nodes except this one.</summary>
     public static ImmutableArray<ClusterPeer> OthersOf(ClusterSettings settings)
         => [.. Read(settings).Concat(settings.Others).Where(peer => peer.Addr != settings.Self.Addr).DistinctBy(peer => peer.Addr)];
 
-    /// <summary>Remembers who takes part.</summary>
+    /// <summary>Saves the current peers.</summary>
     public static void Remember(ClusterSettings settings, IEnumerable<ClusterPeer> others)
     {
         var lines = others.Select(PeerProtocol.Write).Order(StringComparer.Ordinal).ToArray();
@@ -28,7 +28,7 @@ internal static class KnownMachines
         }
     }
 
-    /// <summary>Forgets who took part.</summary>
+    /// <summary>Deletes the saved peers.</summary>
     public static void Forget(ClusterSettings settings) => File.Delete(Path.Join(settings.Directory, Name));
 
     private static IEnumerable<ClusterPeer> Read(ClusterSettings settings)

@@ -13,12 +13,12 @@ using Grpc.Core;
 namespace BleepStore.Cluster.Members;
 
 /// <summary>
-/// Who takes part in a cluster whose etcd somebody else runs: a list in one key, changed on condition that nobody else did. Each machine has a number there, which it also
-/// keeps in its folder: one that was emptied has none, and gets another.
+/// Stores the membership in one key of an external etcd cluster, updated by compare-and-swap. Each node also keeps its member ID on disk, so a wiped
+/// node is detected and gets a new ID.
 /// </summary>
 internal sealed class ListedMembership : IMembership
 {
-    // With it, the largest commit goes through.
+    // Large enough for the largest commit.
     private const int BytesPerRequest = 9 << 20;
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
@@ -28,13 +28,11 @@ internal sealed class ListedMembership : IMembership
     private readonly Action<string> _fatal;
     private readonly EtcdMembers _etcd;
 
-    // 0 until it takes part.
+    // This node's member ID, or 0 until it has joined.
     private ulong _own;
 
-    /// <summary>Connects with the first request.</summary>
-    /// <param name="settings">This machine.</param>
-    /// <param name="etcd">Where the list is.</param>
-    /// <param name="fatal">Called when this machine takes part no more.</param>
+    /// <summary>Creates the membership. The connection opens on first use.</summary>
+    /// <param name="fatal">Called if the node is removed from the cluster.</param>
     public ListedMembership(ClusterSettings settings, EtcdOptions etcd, Action<string> fatal)
     {
         (_settings, _prefix, _fatal) = (settings, etcd.Prefix, fatal);
@@ -42,15 +40,13 @@ internal sealed class ListedMembership : IMembership
         _key = ByteString.CopyFromUtf8(_prefix + "machines");
     }
 
-    /// <summary>True when this machine was never part of a cluster.</summary>
+    /// <summary>Returns true if the node has never belonged to a cluster.</summary>
     public static bool IsNew(ClusterSettings settings) => ReadNumber(settings) == 0;
 
-    /// <summary>Waits until this machine takes part.</summary>
-    /// <param name="hasBlobs">True when it has served the store before.</param>
-    /// <param name="bringsStore">True when it takes the store that it served alone along.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="say">Takes what it waits for.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Retries until the node has joined.</summary>
+    /// <param name="hasBlobs">True if the node has served this store before.</param>
+    /// <param name="bringsStore">True if a standalone store on this node is being converted to a cluster.</param>
+    /// <param name="say">Receives the reason for waiting.</param>
     public async Task JoinAsync(bool hasBlobs, bool bringsStore, TimeProvider time, Action<string> say, CancellationToken cancellationToken)
     {
         for (var said = ""; ; await Task.Delay(Pause, time, cancellationToken))
@@ -74,7 +70,7 @@ internal sealed class ListedMembership : IMembership
     }
 
     /// <inheritdoc/>
-    /// <remarks>So this machine learns that it was taken out, or another came in its place.</remarks>
+    /// <remarks>Also detects that this node was removed or replaced.</remarks>
     public async Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken)
     {
         try
@@ -114,7 +110,7 @@ internal sealed class ListedMembership : IMembership
         => ChangeAsync(members => members.RemoveAll(other => other.Number == member.Number), cancellationToken);
 
     /// <inheritdoc/>
-    /// <remarks>The leader is a member of etcd, none of the machines.</remarks>
+    /// <remarks>No node is reported as leader, because the Raft leader is in the external etcd cluster.</remarks>
     public async Task<ClusterStatus> DescribeAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<MachineRows?> rows, CancellationToken cancellationToken)
     {
         var answers = await _etcd.AskAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
@@ -161,10 +157,10 @@ internal sealed class ListedMembership : IMembership
 
         if (bringsStore && version > 0)
         {
-            // Before it had all of its store there it was killed: nobody else can have come since.
+            // An earlier conversion was interrupted. No other node can have joined, so it is safe to start over.
             await (members is [var only] && only.Number == own
                 ? ClearAsync(cancellationToken)
-                : throw new IOException($"This machine has a store of its own, and there is that of a cluster below {_prefix} in etcd: choose another cluster.etcd.prefix, or move the own one away."));
+                : throw new IOException($"This node has a store of its own, but etcd already has a cluster under {_prefix}. Choose another cluster.etcd.prefix, or move the local store away."));
             (members, version) = ([], 0);
         }
 
@@ -193,14 +189,14 @@ internal sealed class ListedMembership : IMembership
         var isEmptied = former.HasServed && former.Number != own;
         if (isEmptied)
         {
-            say("This machine was emptied: it takes part as a new one from now on.");
+            say("This node's data directory was emptied; rejoining as a new member.");
         }
 
         var entry = isEmptied ? new ClusterMember(NewNumber(), _settings.Self, HasServed: true, IsLearning: members.Length > 1) : former with { Peer = _settings.Self, HasServed = true };
         return entry == former || await TryEnterAsync(members.Remove(former), version, entry, cancellationToken);
     }
 
-    /// <summary>Writes the number first: one that is in no list is of no use, but without it the machine would look emptied.</summary>
+    /// <summary>Saves the member ID before listing it. An unlisted ID is harmless, but a listed node without its ID would appear wiped.</summary>
     private Task<bool> TryEnterAsync(ImmutableArray<ClusterMember> others, long version, ClusterMember entry, CancellationToken cancellationToken)
     {
         WriteNumber(_settings, entry.Number);
@@ -211,16 +207,16 @@ internal sealed class ListedMembership : IMembership
     {
         if (hasRows || (hasBlobs && !_settings.Others.IsEmpty))
         {
-            throw new IOException($"There is no cluster below {_prefix} in etcd, but this machine has been part of one: bring etcd back from a backup, or see bleepstore cluster recover.");
+            throw new IOException($"etcd has no cluster under {_prefix}, but this node was a member of one. Restore etcd from a backup, or see bleepstore cluster recover.");
         }
 
-        // To forget commits is to compact all of it, which others may not expect; nor may they do so.
+        // Compaction applies to all of etcd, so it cannot be shared with another application.
         var (first, after) = (ByteString.CopyFrom(0), ByteString.CopyFromUtf8(_prefix + "\uffff"));
         foreach (var (from, to) in new[] { (first, ByteString.CopyFromUtf8(_prefix)), (after, first) })
         {
             if ((await _etcd.RangeAsync(new RangeRequest { Key = from, RangeEnd = to, Limit = 1 }, cancellationToken)).Kvs is [var other, ..])
             {
-                throw new IOException($"A cluster needs an etcd for itself, but in that of cluster.etcd.endpoints there is {Encoding.UTF8.GetString(other.Key.Span)}.");
+                throw new IOException($"A cluster requires a dedicated etcd, but the one at cluster.etcd.endpoints contains the unrelated key {Encoding.UTF8.GetString(other.Key.Span)}.");
             }
         }
     }
@@ -233,11 +229,11 @@ internal sealed class ListedMembership : IMembership
         }
         catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.ResourceExhausted })
         {
-            throw new IOException("The etcd of cluster.etcd.endpoints takes no large requests: start it with --max-request-bytes 16777216.", e);
+            throw new IOException("The request size limit of the etcd at cluster.etcd.endpoints is too low. Start it with --max-request-bytes 16777216.", e);
         }
         catch (RowStoreException)
         {
-            // A refusal needs the length alone and comes at once; all of it may take too long.
+            // etcd rejects an oversized request immediately, so a timeout does not indicate a low limit.
         }
     }
 
@@ -282,5 +278,5 @@ internal sealed class ListedMembership : IMembership
     private static ClusterMember Read(string line)
         => line.Split(' ', 4) is [var number, var served, var voter, var peer] && PeerProtocol.ReadPeer(peer) is { } known
             ? new ClusterMember(ulong.Parse(number, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture), known, served == "served", voter == "learner")
-            : throw new RowStoreException(RowStoreFault.Refused, $"The list of machines in etcd has a line that is none: {line}");
+            : throw new RowStoreException(RowStoreFault.Refused, $"The member list in etcd has an invalid line: {line}");
 }

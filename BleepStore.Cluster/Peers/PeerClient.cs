@@ -7,14 +7,14 @@ using BleepStore.Storage;
 
 namespace BleepStore.Cluster.Peers;
 
-/// <summary>Another machine of the cluster, asked for what it has. One that does not answer is left alone for a while.</summary>
+/// <summary>A client for another node's peer API. After a failure, requests fail fast for a short cooldown.</summary>
 internal sealed class PeerClient : IDisposable
 {
     private static readonly TimeSpan Absence = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(20);
 
-    // What a slow line between machines carries, or a slow disk takes.
+    // The minimum network or disk throughput assumed when calculating upload timeouts.
     private const double BytesPerSecond = 1 << 20;
 
     private readonly HttpClient _http;
@@ -22,11 +22,8 @@ internal sealed class PeerClient : IDisposable
     private readonly TimeSpan _patience;
     private long _failedAt;
 
-    /// <summary>Connects with the first request.</summary>
-    /// <param name="peer">The machine.</param>
-    /// <param name="certificates">How it knows this one.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="patience">How long it may say nothing; null for the usual time.</param>
+    /// <summary>Creates the client. The connection opens on first use.</summary>
+    /// <param name="patience">The response timeout, or null for the default.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The client disposes it.")]
     public PeerClient(ClusterPeer peer, ClusterCertificates certificates, TimeProvider time, TimeSpan? patience = null)
     {
@@ -41,11 +38,11 @@ internal sealed class PeerClient : IDisposable
 
     public ClusterPeer Peer { get; }
 
-    /// <summary>True when it missed a copy since it was last told to look for what it lacks.</summary>
+    /// <summary>True if the peer has missed a replica since its last repair request.</summary>
     public bool HasMissed { get; set; }
 
-    /// <summary>Stores a copy there, durably on return.</summary>
-    /// <exception cref="HttpRequestException">It is not there.</exception>
+    /// <summary>Stores a replica on the peer. It is durable on return.</summary>
+    /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task StoreAsync(StoredBlob blob, Stream content, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, PeerProtocol.PathOf(blob, 0, blob.Length)) { Content = new StreamContent(content) };
@@ -54,8 +51,8 @@ internal sealed class PeerClient : IDisposable
         answer.EnsureSuccessStatusCode();
     }
 
-    /// <summary>Opens a range of a blob, null where it has none. Every byte was verified before it was sent.</summary>
-    /// <param name="isLastHope">True to ask a machine that did not answer a moment ago, too.</param>
+    /// <summary>Opens a blob range, or returns null if the peer has no replica. The peer verifies checksums before sending.</summary>
+    /// <param name="isLastHope">True to ignore the cooldown after a recent failure.</param>
     public async Task<Stream?> OpenAsync(StoredBlob blob, long offset, long length, bool isLastHope, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.PathOf(blob, offset, length));
@@ -70,7 +67,7 @@ internal sealed class PeerClient : IDisposable
         return await ReadAsync(answer, cancellationToken);
     }
 
-    /// <summary>The length of a blob, null where it has none.</summary>
+    /// <summary>Returns a blob's length, or null if the peer has no replica.</summary>
     public async Task<long?> FindLengthAsync(BlobId id, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Head, $"{PeerProtocol.Blobs}/{id}");
@@ -85,7 +82,7 @@ internal sealed class PeerClient : IDisposable
         answer.EnsureSuccessStatusCode();
     }
 
-    /// <summary>All blobs that lie there.</summary>
+    /// <summary>Lists all blobs on the peer.</summary>
     public async IAsyncEnumerable<StoredBlob> ListAsync(string backend, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.Blobs);
@@ -98,8 +95,8 @@ internal sealed class PeerClient : IDisposable
         }
     }
 
-    /// <summary>Opens all rows that it has; null where they do not go past a position.</summary>
-    /// <exception cref="HttpRequestException">It is not there.</exception>
+    /// <summary>Opens a metadata snapshot stream. Returns null if the peer's replica is not past the position.</summary>
+    /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<Stream?> OpenRowsAsync(long position, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"{PeerProtocol.Rows}?after={position}"));
@@ -114,8 +111,8 @@ internal sealed class PeerClient : IDisposable
         return await ReadAsync(answer, cancellationToken);
     }
 
-    /// <summary>What it has of the metadata.</summary>
-    /// <exception cref="HttpRequestException">It is not there.</exception>
+    /// <summary>Returns the status of the peer's metadata replica.</summary>
+    /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<MachineRows> FindRowsAsync(CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Head, PeerProtocol.Rows);
@@ -123,25 +120,24 @@ internal sealed class PeerClient : IDisposable
         return new MachineRows(NumberIn(answer, PeerProtocol.PositionHeader), NumberIn(answer, PeerProtocol.BytesHeader));
     }
 
-    /// <summary>Who it is, and whether it has ever been part of a cluster.</summary>
-    /// <exception cref="HttpRequestException">It is not there.</exception>
+    /// <summary>Returns the peer's identity and whether it has ever belonged to a cluster.</summary>
+    /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<MachineState> FindStateAsync(CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.State);
         using var answer = await SendAsync(request, cancellationToken);
         answer.EnsureSuccessStatusCode();
-        // Earlier releases do not say who they are.
+        // Older releases do not send their identity.
         var peer = answer.Headers.TryGetValues(PeerProtocol.MachineHeader, out var values) ? PeerProtocol.ReadPeer(values.First()) : null;
         return new MachineState(peer ?? Peer, await answer.Content.ReadAsStringAsync(cancellationToken) == PeerProtocol.IsNew);
     }
 
-    /// <summary>Lets it look for what it lacks; the answer is the pass that will have seen all that is there now.</summary>
-    /// <param name="leaving">A machine that will be gone; empty for none.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Requests a repair, and returns the number of the pass that will cover all current blobs.</summary>
+    /// <param name="leaving">The ID of a node being removed, or an empty string.</param>
     public Task<long> AskToRepairAsync(string leaving, CancellationToken cancellationToken)
         => AskForPassAsync(HttpMethod.Post, leaving.Length == 0 ? PeerProtocol.Repair : $"{PeerProtocol.Repair}?leaving={Uri.EscapeDataString(leaving)}", cancellationToken);
 
-    /// <summary>The last pass that ended with nothing missing.</summary>
+    /// <summary>Returns the number of the last repair pass that ended with no blobs missing.</summary>
     public Task<long> FindPassesDoneAsync(CancellationToken cancellationToken) => AskForPassAsync(HttpMethod.Get, PeerProtocol.Repair, cancellationToken);
 
     /// <inheritdoc/>
@@ -165,7 +161,7 @@ internal sealed class PeerClient : IDisposable
     {
         if (!isLastHope && Interlocked.Read(ref _failedAt) is var failed and not 0 && _time.GetElapsedTime(failed) < Absence)
         {
-            throw new HttpRequestException($"{Peer.Id} did not answer a moment ago.");
+            throw new HttpRequestException($"Node {Peer.Id} failed to respond to a recent request.");
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -179,7 +175,7 @@ internal sealed class PeerClient : IDisposable
         catch (Exception e) when (e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             Interlocked.Exchange(ref _failedAt, _time.GetTimestamp());
-            throw e as HttpRequestException ?? new HttpRequestException($"{Peer.Id} does not answer.", e);
+            throw e as HttpRequestException ?? new HttpRequestException($"Node {Peer.Id} is not responding.", e);
         }
     }
 }

@@ -3,67 +3,66 @@ using BleepStore.Storage;
 
 namespace BleepStore.Cluster.Peers;
 
-/// <summary>How machines of a cluster ask each other for what they have: blobs, as <c>/blobs/{id}</c> and <c>/blobs</c> for a list, and rows.</summary>
+/// <summary>The paths, headers and text formats of the HTTP API that nodes use to exchange blobs and metadata snapshots.</summary>
 internal static class PeerProtocol
 {
     public const string Blobs = "/blobs";
 
-    /// <summary>Asks whether a machine has ever been part of a cluster: <see cref="IsNew"/>, or anything else; and who it is.</summary>
+    /// <summary>Returns the node's identity. The body is <see cref="IsNew"/> if it has never belonged to a cluster.</summary>
     public const string State = "/state";
 
-    /// <summary>Carries its id and address.</summary>
+    /// <summary>The node's ID and address.</summary>
     public const string MachineHeader = "x-bleepstore-machine";
 
-    /// <summary>What a machine says that has not.</summary>
     public const string IsNew = "new";
 
-    /// <summary>POST asks a machine to look for blobs that it lacks, GET how far it is.</summary>
+    /// <summary>POST requests a repair pass. GET returns the last completed pass.</summary>
     public const string Repair = "/repair";
 
-    /// <summary>GET gives all rows of a machine past the position <c>after</c>, HEAD the position up to which they are on its disk.</summary>
+    /// <summary>GET streams a metadata snapshot if the replica is past the <c>after</c> position. HEAD returns the replica status.</summary>
     public const string Rows = "/rows";
 
-    /// <summary>Carries that position.</summary>
+    /// <summary>The replica's durable log position.</summary>
     public const string PositionHeader = "x-bleepstore-position";
 
-    /// <summary>Carries how many bytes they take.</summary>
+    /// <summary>The replica's size in bytes.</summary>
     public const string BytesHeader = "x-bleepstore-bytes";
 
-    /// <summary>Carries the number of a pass over all blobs: one that was asked for, or the last one that was done.</summary>
+    /// <summary>The number of the requested or last completed repair pass.</summary>
     public const string PassHeader = "x-bleepstore-pass";
 
-    /// <summary>Carries <see cref="StoredBlob.Length"/>.</summary>
+    /// <summary>The value of <see cref="StoredBlob.Length"/>.</summary>
     public const string LengthHeader = "x-bleepstore-length";
 
-    /// <summary>A machine as its id and address, and its zone where it has one.</summary>
+    /// <summary>Formats a node as its ID, address and optional zone.</summary>
     public static string Write(ClusterPeer peer) => peer.Zone is null ? $"{peer.Id} {peer.Addr}" : $"{peer.Id} {peer.Addr} {peer.Zone}";
 
-    /// <summary>Reads that; null where it is something else.</summary>
+    /// <summary>Parses a formatted node. Returns null if the text is invalid.</summary>
     public static ClusterPeer? ReadPeer(string text)
         => text.Split(' ') is [var id, var address, .. var zone] && address.LastIndexOf(':') is var colon and > 0 && ushort.TryParse(address.AsSpan(colon + 1), CultureInfo.InvariantCulture, out var port)
             ? new ClusterPeer(id, address[..colon], port) { Zone = zone.FirstOrDefault() }
             : null;
 
-    /// <summary>The path of a range of a blob; of nothing to ask whether it is there.</summary>
+    /// <summary>Returns the request path for a blob range.</summary>
     public static string PathOf(StoredBlob blob, long offset, long length)
         => string.Create(CultureInfo.InvariantCulture, $"{Blobs}/{blob.Id}?total={blob.Length}&offset={offset}&length={length}");
 
-    /// <summary>A blob as a line of a list.</summary>
+    /// <summary>Formats one line of a blob listing.</summary>
     public static string Write(StoredBlob blob) => string.Create(CultureInfo.InvariantCulture, $"{blob.Id} {blob.Length} {blob.StoredLength}\n");
 
-    /// <summary>Reads such a line.</summary>
+    /// <summary>Parses one line of a blob listing.</summary>
     public static StoredBlob Read(string line, string backend)
         => line.Split(' ') is [var name, var length, var stored] && BlobId.TryParse(name, out var id)
             ? new StoredBlob(id, backend, "", long.Parse(length, CultureInfo.InvariantCulture), long.Parse(stored, CultureInfo.InvariantCulture))
-            : throw new InvalidDataException("A list of blobs cannot be read.");
+            : throw new InvalidDataException("The peer sent an invalid blob listing.");
 }
 
-/// <summary>What a machine has of the metadata.</summary>
-/// <param name="Synced">Position up to which it is on its disk; 0 for none.</param>
-/// <param name="Bytes">The room that it takes.</param>
+/// <summary>The status of a node's metadata replica.</summary>
+/// <param name="Synced">The last durable log position, or 0.</param>
+/// <param name="Bytes">The size of the replica file.</param>
 internal readonly record struct MachineRows(long Synced, long Bytes);
 
-/// <summary>What a machine says of itself.</summary>
-/// <param name="Peer">Who it is.</param>
-/// <param name="IsNew">True when it has never been part of a cluster.</param>
+/// <summary>A node's response to a state request.</summary>
+/// <param name="Peer">The node's identity.</param>
+/// <param name="IsNew">True if the node has never belonged to a cluster.</param>
 internal sealed record MachineState(ClusterPeer Peer, bool IsNew);

@@ -14,8 +14,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace BleepStore.Cluster.Peers;
 
 /// <summary>
-/// Gives the other machines of the cluster what lies on this one, and takes their copies. From the first moment on it says whether this machine is new; its blobs follow. Who
-/// has no certificate of the cluster gets no connection.
+/// Hosts the peer API over mutual TLS. The state endpoint is available immediately; the other endpoints are added once metadata and storage are open.
 /// </summary>
 internal sealed class PeerServer : IAsyncDisposable
 {
@@ -29,7 +28,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private PeerServer(ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew)
     {
         (_isNew, _self) = (isNew, PeerProtocol.Write(settings.Self));
-        // An empty one reads no settings of the working directory, and watches none of it.
+        // The empty builder does not read or watch configuration files in the working directory.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
@@ -45,10 +44,8 @@ internal sealed class PeerServer : IAsyncDisposable
         _server.Run(AnswerAsync);
     }
 
-    /// <summary>Serves from then on.</summary>
-    /// <param name="settings">This machine.</param>
-    /// <param name="certificates">Who may ask.</param>
-    /// <param name="isNew">Tells whether this machine has ever been part of a cluster.</param>
+    /// <summary>Starts listening.</summary>
+    /// <param name="isNew">Returns true if the node has never belonged to a cluster.</param>
     public static async Task<PeerServer> StartAsync(ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew, CancellationToken cancellationToken)
     {
         var server = new PeerServer(settings, certificates, isNew);
@@ -127,7 +124,7 @@ internal sealed class PeerServer : IAsyncDisposable
         }
         catch (IOException e) when (!context.Response.HasStarted)
         {
-            // Damaged here, perhaps not elsewhere; or there is no room.
+            // Report a corrupt replica as missing, so that the caller tries another node.
             context.Response.StatusCode = e is BlobCorruptException ? StatusCodes.Status404NotFound : StatusCodes.Status507InsufficientStorage;
         }
         catch (Exception) when (context.Response.HasStarted)
@@ -160,7 +157,7 @@ internal sealed class PeerServer : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // The other machine sees an end where none may be.
+            // Abort so that the peer detects the truncated snapshot.
             context.Abort();
         }
     }
@@ -175,7 +172,7 @@ internal sealed class PeerServer : IAsyncDisposable
             case "PUT":
                 if (!await blobs.Arriving.WriteAsync(id, context.Request.Body, blob.Length, cancellationToken))
                 {
-                    // Whoever sends it may take an early answer for a broken connection.
+                    // Drain the body. The sender could mistake an early response for a broken connection.
                     await context.Request.Body.CopyToAsync(Stream.Null, cancellationToken);
                 }
 

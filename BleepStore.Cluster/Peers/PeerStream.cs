@@ -2,14 +2,13 @@ using BleepStore.Storage;
 
 namespace BleepStore.Cluster.Peers;
 
-/// <summary>What another machine sends. One that lost its power says nothing, and its connection stays: then a read fails after a time, instead of waiting for ever.</summary>
-/// <param name="content">What it sends.</param>
-/// <param name="peer">Its name.</param>
-/// <param name="patience">How long it may say nothing.</param>
+/// <summary>Applies a read timeout to a peer's response. Without it, a read would hang if the peer lost power and never closed the connection.</summary>
+/// <param name="peer">The node ID, for error messages.</param>
+/// <param name="patience">The timeout for each read.</param>
 internal sealed class PeerStream(Stream content, string peer, TimeSpan patience) : ForwardStream
 {
     /// <inheritdoc/>
-    /// <exception cref="StorageUnavailableException">Nothing came.</exception>
+    /// <exception cref="StorageUnavailableException">The read timed out.</exception>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -20,7 +19,7 @@ internal sealed class PeerStream(Stream content, string peer, TimeSpan patience)
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new StorageUnavailableException($"{peer} sends nothing any more.", innerException: e);
+            throw new StorageUnavailableException($"Timed out reading from node {peer}.", innerException: e);
         }
     }
 
