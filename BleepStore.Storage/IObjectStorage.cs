@@ -1,105 +1,93 @@
 namespace BleepStore.Storage;
 
-/// <summary>Where a blob is to be written: a backend chooses which of the three names it by (local: the id alone).</summary>
-/// <param name="Bucket">Bucket the bytes are meant for; never used in a local path.</param>
-/// <param name="Key">Object key the bytes are meant for; never used in a local path.</param>
-/// <param name="Id">Fresh id, never used before.</param>
+/// <summary>Identifies a blob to write. A backend may name it by id or by bucket and key; the local backend uses only the id.</summary>
+/// <param name="Bucket">The destination bucket. Never used in a local path.</param>
+/// <param name="Key">The destination object key. Never used in a local path.</param>
+/// <param name="Id">A new, unused blob id.</param>
 /// <param name="IsPart">True for a part of a multipart upload.</param>
 public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, bool IsPart = false)
 {
-    /// <summary>True for bytes that the store has encrypted: nobody else can read them.</summary>
+    /// <summary>Whether the store has encrypted the data, making it unreadable to other programs.</summary>
     public bool IsEncrypted { get; init; }
 }
 
-/// <summary>What the metadata keeps of a blob, and all that a backend needs to find it again.</summary>
+/// <summary>A reference to a stored blob. It is kept in the metadata and has everything the backend needs to locate the blob.</summary>
 /// <param name="Id">The blob's id.</param>
-/// <param name="Backend">Name of the backend that holds it: <c>local</c>, <c>memory</c> …</param>
-/// <param name="Locator">What the backend names it by; empty where the id is enough.</param>
-/// <param name="Length">Plain length in bytes.</param>
-/// <param name="StoredLength">Bytes it occupies at the backend, trailer included.</param>
+/// <param name="Backend">The backend name, such as <c>local</c> or <c>memory</c>.</param>
+/// <param name="Locator">A backend-specific location, or empty if the id is sufficient.</param>
+/// <param name="Length">The data length in bytes.</param>
+/// <param name="StoredLength">The size at the backend in bytes, including the trailer.</param>
 public readonly record struct StoredBlob(BlobId Id, string Backend, string Locator, long Length, long StoredLength);
 
 /// <summary>
-/// Keeps immutable blobs. A blob is whole or absent: nothing can be read of one whose source threw, was cancelled or
-/// whose process died. All members are thread safe.
+/// Stores immutable blobs. Writes are atomic: a failed, canceled or crashed write never leaves a partial blob visible. All members are thread-safe.
 /// </summary>
 public interface IObjectStorage : IAsyncDisposable
 {
-    /// <summary>The name that <see cref="StoredBlob.Backend"/> carries.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this backend.</summary>
     string Name { get; }
 
-    /// <summary>True when blobs survive the process. Nothing is swept on a start where this is false.</summary>
+    /// <summary>Whether blobs survive a restart. If false, the startup sweep is skipped.</summary>
     bool IsDurable { get; }
 
     /// <summary>
-    /// Reads <paramref name="content"/> to its end and publishes it as one blob, durable on return. The source throws at its last read when
-    /// its bytes are not what was promised; then, and on cancellation, nothing is left behind.
+    /// Reads <paramref name="content"/> to the end and durably stores it as one blob. The source reports a length or digest mismatch by throwing from
+    /// its last read. In that case, or on cancellation, nothing is stored.
     /// </summary>
-    /// <param name="length">Announced length in bytes; null when unknown. Used to preallocate; the source enforces it.</param>
-    /// <exception cref="StorageFullException">There is no room; nothing is left behind.</exception>
+    /// <param name="length">The declared length in bytes, or null if unknown. Used for preallocation; the source enforces it.</param>
+    /// <exception cref="StorageFullException">There is not enough free space. Nothing is stored.</exception>
     ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Opens <paramref name="length"/> bytes from <paramref name="offset"/>; null when the blob is absent. Every byte read was verified
-    /// before it was handed out. The caller disposes.
+    /// Opens a range of a blob, or returns null if the blob does not exist. The stream verifies all data before returning it. The caller must dispose
+    /// the stream.
     /// </summary>
-    /// <exception cref="BlobCorruptException">Thrown by open or by a read: the bytes at rest are not those that were written.</exception>
+    /// <exception cref="BlobCorruptException">The stored data is corrupt. Reads from the stream can also throw this.</exception>
     ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken);
 
-    /// <summary>
-    /// Makes a new blob of <paramref name="length"/> verified bytes of another, durable on return; without passing through the client.
-    /// </summary>
-    /// <exception cref="FileNotFoundException">The source is absent.</exception>
+    /// <summary>Durably copies a verified range of an existing blob into a new blob.</summary>
+    /// <exception cref="FileNotFoundException">The source blob does not exist.</exception>
     ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken);
 
-    /// <summary>Removes a blob, durably on return. Idempotent: an absent blob is success.</summary>
+    /// <summary>Durably deletes a blob. Succeeds if the blob does not exist.</summary>
     ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken);
 
-    /// <summary>
-    /// All published blobs in any order, for sweep, fsck and scrub. May miss or include blobs written or deleted meanwhile.
-    /// </summary>
+    /// <summary>Lists all blobs in no particular order, for sweep, fsck and scrub. Blobs written or deleted concurrently may or may not appear.</summary>
     IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Removes what writes of earlier boots left that no listing shows, such as uploads that a provider waits for. Where a start does so, there is nothing.
+    /// Cleans up incomplete writes from earlier boots that listings do not show, such as pending provider uploads. Backends that clean up when they
+    /// open do not need to implement this.
     /// </summary>
     ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>Bytes free for blobs, or null when unbounded or unknown.</summary>
     long? FreeBytes { get; }
 
-    /// <summary>Proves that blobs can be served now; throws what hinders it.</summary>
+    /// <summary>Throws if the backend cannot currently serve blobs.</summary>
     ValueTask CheckHealthAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>There is no room for more bytes: S3's 507.</summary>
+/// <summary>Thrown when the storage backend is out of space. Maps to HTTP 507.</summary>
 public sealed class StorageFullException(string message, Exception? innerException = null) : IOException(message, innerException);
 
-/// <summary>The provider that keeps the bytes does not serve now: S3's 503.</summary>
-/// <param name="message">What it said.</param>
-/// <param name="isThrottled">True when it asked for fewer requests.</param>
-/// <param name="innerException">The exception of its client.</param>
+/// <summary>Thrown when the storage provider is unavailable. Maps to HTTP 503.</summary>
 public sealed class StorageUnavailableException(string message, bool isThrottled = false, Exception? innerException = null) : IOException(message, innerException)
 {
-    /// <summary>True when it asked for fewer requests.</summary>
+    /// <summary>Whether the provider is throttling requests.</summary>
     public bool IsThrottled { get; } = isThrottled;
 }
 
-/// <summary>
-/// The bytes at rest of a blob fail their checksum, or its file is cut short: an error for the reader, never wrong bytes.
-/// </summary>
-/// <param name="blob">The damaged blob.</param>
-/// <param name="detail">Completes the sentence that it is damaged.</param>
-/// <param name="isAbsent">True when nothing is left of it.</param>
+/// <summary>Thrown when a stored blob fails checksum verification, is truncated, or is missing.</summary>
 public sealed class BlobCorruptException(BlobId blob, string detail, bool isAbsent = false)
-    : IOException($"Blob {blob} is damaged: {detail}")
+    : IOException($"Blob {blob} is corrupt: {detail}")
 {
-    /// <summary>What is wrong with it, without its name.</summary>
+    /// <summary>A description of the corruption, without the blob id.</summary>
     public string Detail { get; } = detail;
 
-    /// <summary>True when nothing is left of the blob that a row names.</summary>
+    /// <summary>Whether the referenced blob is missing entirely.</summary>
     public bool IsAbsent { get; } = isAbsent;
 
-    /// <summary>The damaged blob.</summary>
+    /// <summary>The id of the corrupt blob.</summary>
     public BlobId Blob { get; } = blob;
 }

@@ -245,7 +245,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             ? new NewObject(name, MustBeNew: false, address.Id)
             : new NewObject(address.Id.ToString());
 
-    // Versions matter only where all have them: an object without one is deleted whole.
+    // Only key naming records the version id. With id naming, objects are deleted by name.
     private StoredBlob Describe(BlobId id, long length, NewObject target, string version, StoredForm form)
     {
         var locator = new ObjectLocator(new ObjectName(target.Name, Naming == ObjectNaming.Key ? version : ""), form);
@@ -254,7 +254,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoredBlob> CopyWholeAsync(StoredBlob source, BlobAddress address, CancellationToken cancellationToken)
     {
-        // Frames are no plain object.
+        // Framed data is not readable by other programs, so its copy is always named by id.
         var locator = ObjectLocator.Of(source);
         var target = locator.Form is PlainForm ? TargetOf(address) : new NewObject(address.Id.ToString());
         try

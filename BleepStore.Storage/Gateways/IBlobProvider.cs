@@ -1,78 +1,78 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// What a provider of storage is asked for, one request each; <see cref="GatewayObjectStorage"/> makes a backend of it. Nothing here repeats a request or
-/// knows of blobs. All members are thread safe and throw the exceptions of the provider's SDK, which <see cref="Explain"/> translates.
+/// The provider operations on which <see cref="GatewayObjectStorage"/> builds a storage backend. Implementations are thread-safe and do not retry.
+/// They throw the provider SDK's exceptions, which <see cref="Explain"/> classifies.
 /// </summary>
 internal interface IBlobProvider : IAsyncDisposable
 {
-    /// <summary>What <see cref="StoredBlob.Backend"/> says of blobs kept there.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     string Name { get; }
 
-    /// <summary>How people name the place, such as <c>s3://bucket/prefix</c>.</summary>
+    /// <summary>The location shown in messages, such as <c>s3://bucket/prefix</c>.</summary>
     string Place { get; }
 
-    /// <summary>Bytes free there; null when unbounded or unknown.</summary>
+    /// <summary>The free space in bytes, or null if unlimited or unknown.</summary>
     long? FreeBytes => null;
 
-    /// <summary>Parts that a large object can be sent in.</summary>
+    /// <summary>The maximum number of parts in an upload.</summary>
     int MaximumParts { get; }
 
-    /// <summary>True when what is overwritten there stays, as a version of its own.</summary>
+    /// <summary>Returns whether object versioning is enabled.</summary>
     Task<bool> KeepsVersionsAsync(CancellationToken cancellationToken) => Task.FromResult(false);
 
-    /// <summary>Stores an object whole; the answer is its version, empty where the provider has none.</summary>
+    /// <summary>Uploads a complete object and returns its version id, which is empty without versioning.</summary>
     Task<string> PutAsync(NewObject target, Part content, CancellationToken cancellationToken);
 
-    /// <summary>Begins an object that comes in parts.</summary>
+    /// <summary>Starts a multipart upload.</summary>
     Task<IProviderUpload> BeginUploadAsync(NewObject target, CancellationToken cancellationToken);
 
-    /// <summary>Asks for a range, of at least one byte; the answer streams.</summary>
+    /// <summary>Streams a nonempty byte range of an object.</summary>
     Task<ProviderContent> GetAsync(ObjectName name, long offset, long length, CancellationToken cancellationToken);
 
-    /// <summary>Asks for all but the bytes of an object.</summary>
+    /// <summary>Gets an object's metadata.</summary>
     Task<ProviderObject> FindAsync(ObjectName name, CancellationToken cancellationToken);
 
-    /// <summary>Copies an object within the provider; the answer is the version of the copy, empty where the provider has none.</summary>
+    /// <summary>Performs a server-side copy and returns the new version id, which is empty without versioning.</summary>
     Task<string> CopyAsync(ObjectName source, NewObject target, CancellationToken cancellationToken);
 
-    /// <summary>Removes an object; <see cref="FaultKind.Absent"/> or success where there is none.</summary>
+    /// <summary>Deletes an object. For a missing object, either succeeds or fails with <see cref="FaultKind.Absent"/>.</summary>
     Task DeleteAsync(ObjectName name, CancellationToken cancellationToken);
 
-    /// <summary>A page of all objects.</summary>
-    /// <param name="next">Where the page before ended; null for the first.</param>
+    /// <summary>Lists one page of objects.</summary>
+    /// <param name="next">The continuation token, or null for the first page.</param>
     Task<ProviderPage> ListAsync(string? next, CancellationToken cancellationToken);
 
-    /// <summary>A page of all versions of all objects, for providers that keep them.</summary>
-    /// <param name="next">Where the page before ended; null for the first.</param>
-    Task<ProviderVersions> ListVersionsAsync(string? next, CancellationToken cancellationToken) => throw new NotSupportedException($"{Place} keeps no versions.");
+    /// <summary>Lists one page of object versions. Requires versioning support.</summary>
+    /// <param name="next">The continuation token, or null for the first page.</param>
+    Task<ProviderVersions> ListVersionsAsync(string? next, CancellationToken cancellationToken) => throw new NotSupportedException($"{Place} does not support versioning.");
 
-    /// <summary>Ends uploads that nobody will complete, a page of them; the answer is where the next page begins, or null.</summary>
-    /// <param name="isDead">Tells by the object's name, and by when the upload began where that is known.</param>
-    /// <param name="next">Where the page before ended; null for the first.</param>
+    /// <summary>Aborts one page of abandoned uploads. Returns the continuation token, or null after the last page.</summary>
+    /// <param name="isDead">Decides whether an upload is abandoned, given its object name and its start time if known.</param>
+    /// <param name="next">The continuation token, or null for the first page.</param>
     Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken);
 
-    /// <summary>What an exception of the SDK means.</summary>
+    /// <summary>Classifies an SDK exception.</summary>
     ProviderFault Explain(Exception exception);
 }
 
-/// <summary>An object on its way to a provider, absent there until it is complete.</summary>
+/// <summary>A multipart upload in progress. The object is not visible until the upload completes.</summary>
 internal interface IProviderUpload
 {
-    /// <summary>Stores a part, counted from 1. Repeating one is harmless.</summary>
-    /// <param name="isLast">True for the last one, with which a provider may publish the object: the source has ended well.</param>
+    /// <summary>Uploads a part. Part numbers start at 1. Safe to retry.</summary>
+    /// <param name="isLast">True for the final part. The source has been verified, so the provider may publish the object.</param>
     Task AddAsync(int number, Part part, bool isLast, CancellationToken cancellationToken);
 
-    /// <summary>Publishes the object, unless the last part did; the answer is its version, empty where the provider has none.</summary>
+    /// <summary>Publishes the object if the final part did not. Returns its version id, which is empty without versioning.</summary>
     Task<string> CompleteAsync(CancellationToken cancellationToken);
 
-    /// <summary>Forgets all parts.</summary>
+    /// <summary>Discards all uploaded parts.</summary>
     Task AbortAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>An object at a provider.</summary>
-/// <param name="Name">Its name, without the store's prefix.</param>
-/// <param name="Version">Its version there; empty for the latest.</param>
+/// <summary>Identifies an object at a provider.</summary>
+/// <param name="Name">The object name, without the store's prefix.</param>
+/// <param name="Version">The version id, or empty for the latest version.</param>
 internal readonly record struct ObjectName(string Name, string Version = "")
 {
     public static implicit operator ObjectName(string name) => new(name);
@@ -80,29 +80,29 @@ internal readonly record struct ObjectName(string Name, string Version = "")
     public override string ToString() => Name;
 }
 
-/// <summary>An object that is to be made.</summary>
-/// <param name="Name">Its name, without the store's prefix.</param>
-/// <param name="MustBeNew">Refuses where there is one of that name: <see cref="FaultKind.Exists"/>.</param>
-/// <param name="Blob">The blob that it says to be, where its name does not say it.</param>
+/// <summary>Describes an object to create.</summary>
+/// <param name="Name">The object name, without the store's prefix.</param>
+/// <param name="MustBeNew">True to fail with <see cref="FaultKind.Exists"/> instead of overwriting.</param>
+/// <param name="Blob">The blob id to store in the object's metadata when the object is not named by id.</param>
 internal readonly record struct NewObject(string Name, bool MustBeNew = true, BlobId? Blob = null)
 {
-    /// <summary>What providers keep <see cref="Blob"/> as, among the metadata of the object.</summary>
+    /// <summary>The object metadata key that holds <see cref="Blob"/>.</summary>
     public const string BlobTag = "bleepstore_blob";
 
-    /// <summary>Reads what an object says of itself.</summary>
+    /// <summary>Parses a <see cref="BlobTag"/> value. Returns null if it is missing or invalid.</summary>
     public static BlobId? ReadTag(string? value) => BlobId.TryParse(value, out var id) ? id : null;
 }
 
-/// <summary>What is known of an object without reading it.</summary>
-/// <param name="Length">Stored bytes.</param>
-/// <param name="Version">Its version; empty where the provider has none.</param>
-/// <param name="Blob">The blob that it says to be.</param>
+/// <summary>The metadata of a provider object.</summary>
+/// <param name="Length">The stored size in bytes.</param>
+/// <param name="Version">The version id, or empty without versioning.</param>
+/// <param name="Blob">The blob id from the object's metadata, if present.</param>
 internal readonly record struct ProviderObject(long Length, string Version = "", BlobId? Blob = null);
 
-/// <summary>A range on its way here.</summary>
-/// <param name="Stream">Its bytes.</param>
-/// <param name="TotalLength">Stored bytes of the whole object.</param>
-/// <param name="Response">Disposed with it.</param>
+/// <summary>A streaming response to a range request.</summary>
+/// <param name="Stream">The requested bytes.</param>
+/// <param name="TotalLength">The stored size of the entire object.</param>
+/// <param name="Response">The SDK response, which this instance owns.</param>
 internal sealed record ProviderContent(Stream Stream, long TotalLength, IDisposable Response) : IDisposable
 {
     public void Dispose()
@@ -112,41 +112,41 @@ internal sealed record ProviderContent(Stream Stream, long TotalLength, IDisposa
     }
 }
 
-/// <summary>Names of objects with their stored bytes, and where the next page begins; null at the end.</summary>
+/// <summary>A page of object names and stored sizes. The continuation token is null on the last page.</summary>
 internal sealed record ProviderPage(IReadOnlyList<(string Name, long Length)> Objects, string? Next);
 
-/// <summary>Versions of objects, and where the next page begins; null at the end.</summary>
+/// <summary>A page of object versions. The continuation token is null on the last page.</summary>
 internal sealed record ProviderVersions(IReadOnlyList<(ObjectName Name, ProviderObject Object)> Objects, string? Next);
 
-/// <summary>Why a provider did not do what it was asked for.</summary>
+/// <summary>Classifies a failed provider request.</summary>
 internal enum FaultKind
 {
-    /// <summary>There is no such object.</summary>
+    /// <summary>The object does not exist.</summary>
     Absent,
 
-    /// <summary>There is an object of that name.</summary>
+    /// <summary>The object already exists.</summary>
     Exists,
 
-    /// <summary>The object ends before the range.</summary>
+    /// <summary>The range starts past the end of the object.</summary>
     OutOfRange,
 
-    /// <summary>It asks for fewer requests.</summary>
+    /// <summary>The provider is throttling requests.</summary>
     Throttled,
 
-    /// <summary>It may work the next time.</summary>
+    /// <summary>A temporary failure; a retry may succeed.</summary>
     Transient,
 
-    /// <summary>It has no more room for this store.</summary>
+    /// <summary>The provider is out of space or a quota is exceeded.</summary>
     Full,
 
-    /// <summary>Somebody has to change a setting, here or there.</summary>
+    /// <summary>A permanent failure that requires a configuration or permission change.</summary>
     Refused,
 }
 
-/// <summary>What an exception of a provider's SDK means, with the provider's own words.</summary>
+/// <summary>A classified provider failure with the provider's error message.</summary>
 internal readonly record struct ProviderFault(FaultKind Kind, string Message);
 
-/// <summary>What a provider without an SDK refuses with.</summary>
+/// <summary>Thrown for provider failures that do not come from an SDK.</summary>
 internal sealed class ProviderRefusalException(FaultKind kind, string message) : IOException(message)
 {
     public ProviderFault Fault { get; } = new(kind, message);

@@ -1,19 +1,20 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// What the metadata keeps of a blob's object at a provider. Its text is empty for an object that the blob's id names and whose checksums are of that id;
-/// 32 hex digits name another id for the checksums. Any other is <c>v1|version|form|name</c>: the version at the provider, the id of the checksums or
-/// <c>=</c> and the checksums themselves in Base64 where the bytes are plain, and the name where it is not the id.
+/// Maps a blob to its provider object. The text form is stored in the metadata and has three variants. An empty string means that the blob id is both
+/// the object name and the checksum seed. 32 hex digits specify a different seed. In <c>v1|version|form|name</c>, <c>version</c> is the provider's
+/// version id, <c>form</c> is the seed (or, for unframed data, <c>=</c> followed by Base64 checksums), and <c>name</c> is the object name if it
+/// differs from the blob id.
 /// </summary>
-/// <param name="Object">Its name and version.</param>
-/// <param name="Form">How the bytes lie in it.</param>
+/// <param name="Object">The object's name and version.</param>
+/// <param name="Form">The format of the object's data.</param>
 internal sealed record ObjectLocator(ObjectName Object, StoredForm Form)
 {
     private const string Prefix = "v1|";
     private const char Plain = '=';
 
-    /// <summary>Finds the object of a blob.</summary>
-    /// <exception cref="BlobCorruptException">A later release wrote it.</exception>
+    /// <summary>Parses a blob's locator.</summary>
+    /// <exception cref="BlobCorruptException">The locator format is unknown, for example because a newer release wrote it.</exception>
     public static ObjectLocator Of(StoredBlob blob)
     {
         var text = blob.Locator;
@@ -27,14 +28,14 @@ internal sealed record ObjectLocator(ObjectName Object, StoredForm Form)
             : throw Unknown(blob);
     }
 
-    /// <summary>The text that finds it again.</summary>
+    /// <summary>Formats the locator for storage in the metadata.</summary>
     public string ToText(BlobId id)
     {
         var form = Form switch
         {
             FramedForm framed => framed.SealedAs == id ? "" : framed.SealedAs.ToString(),
             PlainForm plain => Plain + Convert.ToBase64String(plain.Checksums.Span),
-            _ => throw new InvalidOperationException("A form without a text."),
+            _ => throw new InvalidOperationException("Unsupported blob format."),
         };
         var isNamedById = Object.Name == id.ToString();
         return Object.Version.Length == 0 && isNamedById && Form is FramedForm ? form : $"{Prefix}{Object.Version}|{form}|{(isNamedById ? "" : Object.Name)}";
@@ -56,5 +57,5 @@ internal sealed record ObjectLocator(ObjectName Object, StoredForm Form)
         return text[0] == Plain && Convert.TryFromBase64String(text[1..], checksums, out var length) ? new PlainForm(checksums.AsMemory(0, length)) : throw Unknown(blob);
     }
 
-    private static BlobCorruptException Unknown(StoredBlob blob) => new(blob.Id, $"its locator {blob.Locator} is not known to this release");
+    private static BlobCorruptException Unknown(StoredBlob blob) => new(blob.Id, $"this release does not support its locator {blob.Locator}");
 }

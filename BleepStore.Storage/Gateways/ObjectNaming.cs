@@ -2,26 +2,26 @@ using System.Text;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>What objects at a provider are named by.</summary>
+/// <summary>The naming scheme for objects at a storage provider.</summary>
 public enum ObjectNaming
 {
-    /// <summary>By the ids of their blobs.</summary>
+    /// <summary>Objects are named by blob id.</summary>
     Id,
 
-    /// <summary>By bucket and key where that is possible, so that other programs can read them. The provider keeps versions.</summary>
+    /// <summary>Objects are named by bucket and key where possible, so that other programs can read them. Requires provider versioning.</summary>
     Key,
 }
 
-/// <summary>Which keys can name objects at every provider.</summary>
+/// <summary>Converts S3 keys to object names that are valid at every provider.</summary>
 internal static class KeyNames
 {
-    // S3 and Google take 1,024 bytes, Azure as many characters; prefixes take of that.
+    // The limit is 1,024 bytes on S3 and GCS and 1,024 characters on Azure. Leave space for the prefix.
     private const int MaximumBytes = 900;
 
-    // Azure's segments of paths.
+    // Azure limits the number of path segments.
     private const int MaximumSegments = 250;
 
-    /// <summary>The name of an object; null where no provider's name could be that, or the blob is not one whole plain object.</summary>
+    /// <summary>Returns the object name, or null if the key is not portable or the blob is encrypted or an upload part.</summary>
     public static string? Of(BlobAddress address)
     {
         if (address.IsPart || address.IsEncrypted || address.Bucket.Length == 0 || address.Key.Length == 0)

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Stored frames that travel in one request: held in memory until the provider has them, so that the request can be repeated, and read by its SDK as a
-/// stream.
+/// A seekable stream over the frames sent in one request. The frames stay in memory until the provider acknowledges them, so the request can be
+/// retried.
 /// </summary>
 internal sealed class Part : Stream
 {
@@ -12,10 +12,9 @@ internal sealed class Part : Stream
     private long _length;
     private long _position;
 
-    /// <summary>Told whenever bytes of it are taken.</summary>
+    /// <summary>Invoked on every read.</summary>
     public Action? Progress { get; set; }
 
-    /// <summary>The frames, one after the other.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Frames
         => _frames.Select((frame, index) => (ReadOnlyMemory<byte>)frame.AsMemory(0, (int)Math.Min(FrameLayout.FrameSize, _length - ((long)index * FrameLayout.FrameSize))));
 
@@ -33,7 +32,7 @@ internal sealed class Part : Stream
         set => _position = value;
     }
 
-    /// <summary>A part of bytes that are no frames.</summary>
+    /// <summary>Creates a part from unframed data.</summary>
     public static Part Of(ReadOnlySpan<byte> bytes)
     {
         var part = new Part();
@@ -43,20 +42,17 @@ internal sealed class Part : Stream
         return part;
     }
 
-    /// <summary>Room for a frame.</summary>
+    /// <summary>Rents a frame buffer.</summary>
     public static byte[] Rent() => ArrayPool<byte>.Shared.Rent(FrameLayout.FrameSize);
 
-    /// <summary>Takes a frame over. All but the last are full.</summary>
+    /// <summary>Appends a frame and takes ownership of its buffer. Only the last frame may be partial.</summary>
     public void Add(byte[] frame, int length)
     {
         _frames.Add(frame);
         _length += length;
     }
 
-    /// <summary>
-    /// Gives the memory back, once the provider has answered that it has the part. After a failure the SDK may still read: the memory is then left to the
-    /// garbage collector.
-    /// </summary>
+    /// <summary>Returns the buffers to the pool. Call this only after a successful upload; after a failure, the SDK may still be reading them.</summary>
     public void Recycle()
     {
         foreach (var frame in _frames)

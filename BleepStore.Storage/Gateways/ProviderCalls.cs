@@ -2,41 +2,41 @@ using System.Security.Cryptography;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>How long a provider is waited for.</summary>
+/// <summary>Timeout and retry settings for provider requests.</summary>
 internal sealed record ProviderPatience
 {
-    /// <summary>How often a request is made at most.</summary>
+    /// <summary>The maximum number of attempts per request.</summary>
     public int Attempts { get; init; } = 5;
 
-    /// <summary>The wait before the second attempt; it doubles, and half of it is random.</summary>
+    /// <summary>The initial retry delay. It doubles with each attempt and is reduced by up to 50% jitter.</summary>
     public TimeSpan Pause { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>After this long without a byte in either direction a request has failed.</summary>
+    /// <summary>A request times out when no data is sent or received for this long.</summary>
     public TimeSpan Stall { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long a copy within the provider may take, which sends nothing before its end.</summary>
+    /// <summary>The timeout for a server-side copy, which sends no data until it completes.</summary>
     public TimeSpan Copy { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long bytes that a killed process has sent may still be on their way.</summary>
+    /// <summary>How long requests from a killed process may remain in flight.</summary>
     public TimeSpan Settling { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>No attempt begins after this long.</summary>
+    /// <summary>The total time after which a request is no longer retried.</summary>
     public TimeSpan Total { get; init; } = TimeSpan.FromSeconds(40);
 }
 
-/// <summary>Makes requests to a provider: each ends in bounded time, is repeated where that may help, and fails with what the store's callers know.</summary>
+/// <summary>Runs provider requests with timeouts and retries, and translates failures to storage exceptions.</summary>
 internal sealed class ProviderCalls(IBlobProvider provider, ProviderPatience patience, TimeProvider time)
 {
     public ProviderPatience Patience => patience;
 
-    /// <summary>Makes a request.</summary>
-    /// <param name="request">Makes it once.</param>
-    /// <param name="body">What it sends.</param>
-    /// <param name="limit">How long it may take without a sign of life; null for the usual.</param>
-    /// <param name="attempts">How often it is made at most; null for the usual.</param>
-    /// <exception cref="ProviderFaultException">The provider says something about the object that the caller asked for.</exception>
-    /// <exception cref="StorageUnavailableException">The provider does not serve.</exception>
-    /// <exception cref="StorageFullException">The provider has no room.</exception>
+    /// <summary>Runs a request, retrying transient failures.</summary>
+    /// <param name="request">Makes one attempt.</param>
+    /// <param name="body">The request body, which is rewound for each attempt.</param>
+    /// <param name="limit">The idle timeout, or null for the default.</param>
+    /// <param name="attempts">The maximum number of attempts, or null for the default.</param>
+    /// <exception cref="ProviderFaultException">The object is missing, already exists, or does not contain the range.</exception>
+    /// <exception cref="StorageUnavailableException">The provider is unavailable or rejected the request.</exception>
+    /// <exception cref="StorageFullException">The provider is out of space.</exception>
     public async Task<T> RunAsync<T>(
         Func<CancellationToken, Task<T>> request, CancellationToken cancellationToken, Part? body = null, TimeSpan? limit = null, int? attempts = null)
     {
@@ -61,7 +61,7 @@ internal sealed class ProviderCalls(IBlobProvider provider, ProviderPatience pat
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 cause = e;
-                fault = stall.IsCancellationRequested ? new(FaultKind.Transient, "it does not answer") : provider.Explain(e);
+                fault = stall.IsCancellationRequested ? new(FaultKind.Transient, "the request timed out") : provider.Explain(e);
             }
 
             if (fault.Kind is not (FaultKind.Throttled or FaultKind.Transient) || attempt >= (attempts ?? patience.Attempts) || time.GetElapsedTime(started) >= patience.Total)
@@ -73,7 +73,7 @@ internal sealed class ProviderCalls(IBlobProvider provider, ProviderPatience pat
         }
     }
 
-    /// <summary>Makes a request that has no answer.</summary>
+    /// <summary>Runs a request that returns no value.</summary>
     public Task RunAsync(Func<CancellationToken, Task> request, CancellationToken cancellationToken, Part? body = null, TimeSpan? limit = null, int? attempts = null)
         => RunAsync(
             async token =>
@@ -87,24 +87,23 @@ internal sealed class ProviderCalls(IBlobProvider provider, ProviderPatience pat
             attempts);
 
     /// <summary>Waits before the next attempt.</summary>
-    /// <param name="attempt">How many have failed.</param>
+    /// <param name="attempt">The number of failed attempts so far.</param>
     public Task PauseAsync(int attempt, CancellationToken cancellationToken)
         => Task.Delay(patience.Pause * Math.Pow(2, attempt - 1) * RandomNumberGenerator.GetInt32(50, 101) / 100, time, cancellationToken);
 
-    /// <summary>Waits until a provider has all that an earlier process sent it.</summary>
+    /// <summary>Waits for in-flight requests from an earlier process to reach the provider.</summary>
     public Task SettleAsync(CancellationToken cancellationToken) => Task.Delay(patience.Settling, time, cancellationToken);
 
-    /// <summary>What a fault is to the callers of the store.</summary>
     public IOException ToException(ProviderFault fault, int attempts, Exception? cause) => fault.Kind switch
     {
         FaultKind.Absent or FaultKind.Exists or FaultKind.OutOfRange => new ProviderFaultException(fault, attempts, cause),
-        FaultKind.Full => new StorageFullException($"{provider.Place} has no more room: {fault.Message}", cause),
-        FaultKind.Throttled => new StorageUnavailableException($"{provider.Place} asks for fewer requests: {fault.Message}", isThrottled: true, cause),
+        FaultKind.Full => new StorageFullException($"{provider.Place} is out of space: {fault.Message}", cause),
+        FaultKind.Throttled => new StorageUnavailableException($"{provider.Place} is throttling requests: {fault.Message}", isThrottled: true, cause),
         FaultKind.Transient => new StorageUnavailableException($"{provider.Place} cannot be reached: {fault.Message}", isThrottled: false, cause),
-        _ => new StorageUnavailableException($"{provider.Place} refuses: {fault.Message}", isThrottled: false, cause),
+        _ => new StorageUnavailableException($"{provider.Place} rejected the request: {fault.Message}", isThrottled: false, cause),
     };
 
-    // Read by an SDK that was given up, it may come too late.
+    // The SDK may still read the body after its attempt was abandoned and the token source disposed.
     private void TryExtend(CancellationTokenSource stall)
     {
         try
@@ -117,10 +116,8 @@ internal sealed class ProviderCalls(IBlobProvider provider, ProviderPatience pat
     }
 }
 
-/// <summary>The provider says something about the object itself.</summary>
-/// <param name="fault">What it says.</param>
-/// <param name="attempts">Attempts that it took: after the first, the provider may speak of what an attempt before did.</param>
-/// <param name="cause">The exception of its SDK.</param>
+/// <summary>Thrown when a provider object is missing, already exists, or does not contain the requested range.</summary>
+/// <param name="attempts">The number of attempts made. If greater than 1, an earlier attempt may have caused the condition.</param>
 internal sealed class ProviderFaultException(ProviderFault fault, int attempts, Exception? cause) : IOException(fault.Message, cause)
 {
     public FaultKind Kind { get; } = fault.Kind;

@@ -2,9 +2,7 @@ using System.Buffers;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>
-/// Reads a range of a blob at a provider, one verified frame at a time out of one request; where that breaks off, another goes on from the next frame.
-/// </summary>
+/// <summary>Streams a range of a provider blob and verifies each frame. If the connection drops, a new request resumes at the first incomplete frame.</summary>
 internal sealed class ProviderReadStream : ForwardStream
 {
     private readonly IBlobProvider _provider;
@@ -29,8 +27,7 @@ internal sealed class ProviderReadStream : ForwardStream
         _end = offset + length;
     }
 
-    /// <summary>Opens at least one byte, and has its frame verified on return; null when the blob is absent.</summary>
-    /// <param name="locator">Where it is at the provider.</param>
+    /// <summary>Opens a nonempty range and verifies its first frame. Returns null if the blob does not exist.</summary>
     public static async ValueTask<Stream?> OpenAsync(
         IBlobProvider provider, ProviderCalls calls, StoredBlob blob, ObjectLocator locator, long offset, long length, CancellationToken cancellationToken)
     {
@@ -83,7 +80,7 @@ internal sealed class ProviderReadStream : ForwardStream
         base.Dispose(disposing);
     }
 
-    /// <summary>Gets the frame of the next byte.</summary>
+    /// <summary>Reads and verifies the frame at the current position.</summary>
     private async ValueTask LoadAsync(CancellationToken cancellationToken)
     {
         var number = _position / _form.DataSize;
@@ -97,7 +94,7 @@ internal sealed class ProviderReadStream : ForwardStream
 
         if (!_form.IsWhole(number, _frame.AsSpan(0, length)))
         {
-            throw new BlobCorruptException(_blob.Id, $"frame {number} of its object {_name} fails its checksum");
+            throw new BlobCorruptException(_blob.Id, $"checksum mismatch in frame {number} of object {_name}");
         }
 
         _number = number;
@@ -119,12 +116,12 @@ internal sealed class ProviderReadStream : ForwardStream
             cancellationToken.ThrowIfCancellationRequested();
             if (_provider.Explain(e).Kind == FaultKind.OutOfRange)
             {
-                throw new BlobCorruptException(_blob.Id, $"its object {_name} is cut short");
+                throw new BlobCorruptException(_blob.Id, $"object {_name} is truncated");
             }
 
             return attempt < _calls.Patience.Attempts
                 ? false
-                : throw _calls.ToException(new ProviderFault(FaultKind.Transient, $"it breaks off in {_name}"), attempt, e);
+                : throw _calls.ToException(new ProviderFault(FaultKind.Transient, $"the download of {_name} was interrupted"), attempt, e);
         }
     }
 
@@ -146,8 +143,8 @@ internal sealed class ProviderReadStream : ForwardStream
         catch (ProviderFaultException e)
         {
             throw e.Kind == FaultKind.Absent
-                ? new BlobCorruptException(_blob.Id, $"its object {_name} is absent", isAbsent: true)
-                : new BlobCorruptException(_blob.Id, $"its object {_name} is cut short");
+                ? new BlobCorruptException(_blob.Id, $"object {_name} is missing", isAbsent: true)
+                : new BlobCorruptException(_blob.Id, $"object {_name} is truncated");
         }
     }
 

@@ -3,27 +3,27 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>How the bytes of a blob lie in an object at a provider, in pieces that can each be verified by itself.</summary>
+/// <summary>The format of a blob at a provider: a sequence of independently verifiable chunks.</summary>
 internal abstract class StoredForm
 {
-    /// <summary>Plain bytes of a piece; the last has fewer.</summary>
+    /// <summary>The number of data bytes per chunk. The last chunk may be shorter.</summary>
     public abstract int DataSize { get; }
 
-    /// <summary>Bytes that follow them.</summary>
+    /// <summary>The number of checksum bytes after each chunk's data.</summary>
     public abstract int ChecksumSize { get; }
 
-    /// <summary>Stored bytes of a piece.</summary>
+    /// <summary>The stored size of a full chunk.</summary>
     public int PieceSize => DataSize + ChecksumSize;
 
-    /// <summary>Stored bytes of a blob.</summary>
+    /// <summary>Converts a data length to the stored length.</summary>
     public long StoredLength(long length) => length + ((length + DataSize - 1) / DataSize * ChecksumSize);
 
-    /// <summary>True when a piece is what was written, at its place.</summary>
+    /// <summary>Verifies a chunk's content and position against its checksum.</summary>
     public abstract bool IsWhole(long piece, ReadOnlySpan<byte> stored);
 }
 
 /// <summary>Frames with checksums, see <see cref="FrameLayout"/>.</summary>
-/// <param name="sealedAs">The id that the checksums are of: the blob's own, or that of the one it is a copy of.</param>
+/// <param name="sealedAs">The blob id that seeds the checksums. A server-side copy keeps the id of its source.</param>
 internal sealed class FramedForm(BlobId sealedAs) : StoredForm
 {
     public BlobId SealedAs => sealedAs;
@@ -35,10 +35,10 @@ internal sealed class FramedForm(BlobId sealedAs) : StoredForm
     public override bool IsWhole(long piece, ReadOnlySpan<byte> stored) => FrameLayout.IsWhole(sealedAs, piece, stored);
 }
 
-/// <summary>The bytes as they are, for other programs to read; the metadata keeps the CRC-32C (little-endian) of each MiB.</summary>
+/// <summary>Unmodified data that other programs can read. The metadata holds a little-endian CRC-32C for each MiB.</summary>
 internal sealed class PlainForm(ReadOnlyMemory<byte> checksums) : StoredForm
 {
-    /// <summary>Bytes that one checksum is of.</summary>
+    /// <summary>The number of bytes covered by each checksum.</summary>
     public const int Piece = 1 << 20;
 
     public ReadOnlyMemory<byte> Checksums => checksums;

@@ -10,20 +10,18 @@ using Google.Apis.Storage.v1;
 namespace BleepStore.Storage.Gcp;
 
 /// <summary>
-/// A bucket of Google Cloud Storage, or what lies below a prefix in it. Bytes go by plain requests of the client's connection, which can be streamed
-/// both ways and bounded; the SDK's own transfers push downloads and read uploads ahead.
+/// Stores blobs in a Google Cloud Storage bucket, optionally under a name prefix. Data is streamed directly through the SDK's HttpClient, because the
+/// SDK's transfer APIs are push-based for downloads and read ahead for uploads.
 /// </summary>
-/// <param name="service">Asks once: requests are repeated by <see cref="ProviderCalls"/>. Disposed with this.</param>
-/// <param name="bucket">The bucket.</param>
-/// <param name="prefix">What all names begin with.</param>
+/// <param name="service">A client with retries disabled, because <see cref="ProviderCalls"/> retries. Owned by this instance.</param>
 internal sealed class GcsBlobProvider(StorageService service, string bucket, string prefix) : IBlobProvider
 {
-    /// <summary>What <see cref="StoredBlob.Backend"/> says of blobs kept here.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "gcp";
 
     private const int NamesPerPage = 1000;
 
-    // What the service calls "there is none": generation 0.
+    // Generation 0 matches only if the object does not exist.
     private const string OnlyWhereNone = "&ifGenerationMatch=0";
 
     public string Name => BackendName;
@@ -43,7 +41,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     {
         if (target.Blob is not null)
         {
-            // Metadata comes with the beginning of an upload alone.
+            // A simple media upload cannot carry metadata, so use a resumable upload.
             var upload = await BeginUploadAsync(target, cancellationToken);
             await upload.AddAsync(1, content, isLast: true, cancellationToken);
             return await upload.CompleteAsync(cancellationToken);
@@ -61,7 +59,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
             ? new StringContent($$$"""{"metadata":{"{{{NewObject.BlobTag}}}":"{{{blob}}}"}}""", Encoding.UTF8, "application/json")
             : new ByteArrayContent([]);
         using var answer = await SendAsync(request, cancellationToken);
-        return new GcsUpload(this, answer.Headers.Location ?? throw new IOException("The provider names no place for the upload."));
+        return new GcsUpload(this, answer.Headers.Location ?? throw new IOException("The resumable upload response has no Location header."));
     }
 
     public async Task<ProviderContent> GetAsync(ObjectName name, long offset, long length, CancellationToken cancellationToken)
@@ -101,7 +99,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
 
         var rewrite = service.Objects.Rewrite(description, bucket, prefix + source.Name, bucket, prefix + target.Name);
         rewrite.SourceGeneration = GenerationOf(source);
-        // A large object takes several steps.
+        // Rewriting a large object takes several requests.
         while (true)
         {
             var step = await rewrite.ExecuteAsync(cancellationToken);
@@ -139,7 +137,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
             [.. (page.Items ?? []).Select(item => (new ObjectName(item.Name[prefix.Length..], VersionOf(item.Generation)), Describe(item)))], page.NextPageToken);
     }
 
-    /// <summary>The service forgets unfinished uploads after a week; nobody can list them, and they cost nothing.</summary>
+    /// <summary>Does nothing. Incomplete GCS uploads cannot be listed, are not billed, and expire after a week.</summary>
     public Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken) => Task.FromResult<string?>(null);
 
     public ProviderFault Explain(Exception exception) => exception switch
@@ -157,18 +155,18 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>The bytes of a part from where it stands.</summary>
+    /// <summary>Creates request content from the part's current position to its end.</summary>
     public static StreamContent ContentOf(Part part)
     {
-        // The message disposes its content, and the part is needed again.
+        // The request disposes its content. Disposing a Part is a no-op, so it remains usable for retries.
         var content = new StreamContent(part, FrameLayout.FrameSize);
         content.Headers.ContentLength = part.Length - part.Position;
         content.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
         return content;
     }
 
-    /// <summary>Sends a request; the answer's body is not read yet.</summary>
-    /// <exception cref="ProviderRefusalException">The answer is an error.</exception>
+    /// <summary>Sends a request and returns when the response headers arrive.</summary>
+    /// <exception cref="ProviderRefusalException">The response has an error status.</exception>
     public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var answer = await service.HttpClient.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
@@ -195,7 +193,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         _ => FaultKind.Refused,
     };
 
-    /// <summary>The generation of the object that an answer describes.</summary>
+    /// <summary>Reads the object generation from a response body.</summary>
     public static async Task<string> ReadVersionAsync(HttpResponseMessage answer, CancellationToken cancellationToken)
     {
         await using var body = await answer.Content.ReadAsStreamAsync(cancellationToken);

@@ -7,19 +7,17 @@ using Google.Apis.Storage.v1;
 
 namespace BleepStore.Storage.Gcp;
 
-/// <summary>Opens blobs that Google Cloud Storage keeps.</summary>
+/// <summary>Opens a storage backend on Google Cloud Storage.</summary>
 public static class GcsObjectStorage
 {
-    /// <summary>Reads whose place it is.</summary>
-    /// <param name="credentialsFile">Of a service account or a user, as <c>gcloud</c> writes it; null to ask without credentials.</param>
-    /// <param name="endpointUrl">Another server than Google's; null for that.</param>
-    /// <param name="bucket">The bucket, which must be there.</param>
-    /// <param name="prefix">What the names of all objects begin with; may be empty.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <param name="naming">What objects are named by.</param>
-    /// <exception cref="StorageUnavailableException">The service cannot be reached, or refuses.</exception>
-    /// <exception cref="InvalidDataException">The file has no credentials of these kinds.</exception>
+    /// <summary>Opens the backend and reads its store identity.</summary>
+    /// <param name="credentialsFile">A service account or user credentials file from <c>gcloud</c>, or null for anonymous access.</param>
+    /// <param name="endpointUrl">A custom endpoint, or null for the default.</param>
+    /// <param name="bucket">The name of an existing bucket.</param>
+    /// <param name="prefix">The name prefix for all objects. May be empty.</param>
+    /// <param name="naming">The object naming scheme.</param>
+    /// <exception cref="StorageUnavailableException">The service is unreachable or rejected the request.</exception>
+    /// <exception cref="InvalidDataException">The credentials file is invalid or has an unsupported type.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(
         string? credentialsFile, string? endpointUrl, string bucket, string prefix, TimeProvider time, CancellationToken cancellationToken,
         ObjectNaming naming = ObjectNaming.Id)
@@ -33,7 +31,7 @@ public static class GcsObjectStorage
             ApplicationName = "BleepStore",
             BaseUri = endpointUrl is null ? null : endpointUrl.TrimEnd('/') + "/storage/v1/",
             HttpClientInitializer = credentialsFile is null ? null : ReadCredentials(credentialsFile),
-            // The storage bounds and repeats its requests by itself.
+            // The storage backend handles timeouts and retries.
             DefaultExponentialBackOffPolicy = ExponentialBackOffPolicy.None,
         });
 #pragma warning restore CA2000
@@ -50,13 +48,13 @@ public static class GcsObjectStorage
             {
                 "service_account" => CredentialFactory.FromFile<ServiceAccountCredential>(file).ToGoogleCredential(),
                 "authorized_user" => CredentialFactory.FromFile<UserCredential>(file).ToGoogleCredential(),
-                var other => throw new InvalidDataException($"{file} has credentials of the kind {other}: those of a service account or a user are needed."),
+                var other => throw new InvalidDataException($"{file} has the unsupported credential type {other}. Use service account or user credentials."),
             };
             return credential.CreateScoped(StorageService.Scope.DevstorageReadWrite);
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException or ArgumentException)
         {
-            throw new InvalidDataException($"{file} has no credentials of Google: {e.Message}", e);
+            throw new InvalidDataException($"{file} is not a valid Google credentials file: {e.Message}", e);
         }
     }
 }

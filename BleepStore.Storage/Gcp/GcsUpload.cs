@@ -5,12 +5,12 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Gcp;
 
 /// <summary>
-/// A resumable upload: parts go to one address, one after the other, and the one that names the total length publishes the object. The service may keep only
-/// the beginning of a part; the rest is sent again.
+/// A GCS resumable upload. Parts are sent sequentially to the session URI, and the part that specifies the total length publishes the object. If the
+/// service persists only the start of a part, the remainder is resent.
 /// </summary>
 internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProviderUpload
 {
-    /// <summary>The service's answer to a part that others follow.</summary>
+    /// <summary>The status (308 Resume Incomplete) returned for every part except the last.</summary>
     public const HttpStatusCode Incomplete = HttpStatusCode.PermanentRedirect;
 
     private long _kept;
@@ -39,12 +39,12 @@ internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProvid
             isDone = await SendAsync(content, cancellationToken);
             if (!isDone && _kept == before)
             {
-                throw new IOException("The provider keeps nothing of a part.");
+                throw new IOException("The upload made no progress: the provider did not persist any of the data sent.");
             }
         }
     }
 
-    /// <summary>The last part has published it.</summary>
+    /// <summary>Returns the version id. The final part has already published the object.</summary>
     public Task<string> CompleteAsync(CancellationToken cancellationToken) => Task.FromResult(_version);
 
     public async Task AbortAsync(CancellationToken cancellationToken)
@@ -56,11 +56,11 @@ internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProvid
         }
         catch (ProviderRefusalException e) when (e.Fault.Kind is FaultKind.Absent or FaultKind.Refused)
         {
-            // 499 says that it is cancelled.
+            // GCS responds with 499 when the cancellation succeeds.
         }
     }
 
-    /// <summary>After a failure: asks how much has arrived; true when the object is published.</summary>
+    /// <summary>Queries the upload's progress after a failure. Returns true if the upload is complete.</summary>
     private async Task<bool> AskAsync(CancellationToken cancellationToken)
     {
         using var nothing = new ByteArrayContent([]);

@@ -4,9 +4,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>
-/// The 256 directories of blobs: made when first needed, and kept open so that a published blob can always be made durable.
-/// </summary>
+/// <summary>Manages the 256 blob directories. Each is created on first use and kept open, so syncing it never needs a new file descriptor.</summary>
 internal sealed class BlobDirectories : IDisposable
 {
     private const int Count = 256;
@@ -39,13 +37,13 @@ internal sealed class BlobDirectories : IDisposable
         }
     }
 
-    /// <summary>Where a blob's file is: in the directory named by the last two digits of its id, so that neighbours are spread.</summary>
+    /// <summary>Returns a blob's path. The last two hex digits of the id select the directory, which spreads consecutive blobs evenly.</summary>
     public string PathOf(BlobId id) => $"{_paths[(byte)id.Sequence]}{Path.DirectorySeparatorChar}{id}";
 
-    /// <summary>The directory that a blob is to be published in, itself durable, opened before the blob gets its name.</summary>
+    /// <summary>Opens the directory for a blob, durably creating it if needed. Call this before renaming the blob into it.</summary>
     public IStorageDirectory OpenFor(BlobId id) => Open((byte)id.Sequence);
 
-    /// <summary>Removes a blob's file, durable once the task ends well; what waits in one directory shares its sync.</summary>
+    /// <summary>Durably deletes a blob's file. Concurrent deletions in the same directory share one sync.</summary>
     public Task DeleteAsync(BlobId id)
     {
         var deletion = new BlobDeletion(id);
@@ -115,7 +113,7 @@ internal sealed class BlobDirectories : IDisposable
         try
         {
             _crashPoints.Hit(BlobCrashPoints.Deleted);
-            // Also where all were absent: whoever removed them may have died before it synced.
+            // Sync even if the files were already gone: the process that unlinked them may have crashed before syncing.
             if (Volatile.Read(ref _present[index]))
             {
                 Open(index).Sync();
@@ -123,7 +121,7 @@ internal sealed class BlobDirectories : IDisposable
 
             _crashPoints.Hit(BlobCrashPoints.DeleteSynced);
         }
-#pragma warning disable CA1031 // Whatever it was belongs to those who wait.
+#pragma warning disable CA1031 // The exception is propagated to the waiting callers.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
@@ -133,7 +131,7 @@ internal sealed class BlobDirectories : IDisposable
         group.ForEach(static deletion => deletion.TrySetResult());
     }
 
-    /// <summary>A blob whose file somebody wants gone, and who waits for it.</summary>
+    /// <summary>A pending deletion of a blob file.</summary>
     private sealed class BlobDeletion(BlobId id) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public BlobId Id { get; } = id;

@@ -3,12 +3,12 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>The bytes of a blob's file, version 1: where everything stands and how it is checked.</summary>
+/// <summary>Defines version 1 of the blob file format.</summary>
 /// <remarks>
 /// All numbers are little-endian, every checksum is CRC-32C.
 /// <code>
 /// data      length bytes, raw, in frames of 65,536 bytes; the last may be shorter
-/// pages     for every 1,024 frames: their checksums (4 bytes each), then the page's own (4 bytes)
+/// pages     one per 1,024 frames: the frame checksums (4 bytes each), then the page checksum (4 bytes)
 /// header    64 bytes, the end of the file:
 ///             0  magic         "BleepBlo"
 ///             8  version       u16, 1
@@ -18,11 +18,11 @@ namespace BleepStore.Storage.Local;
 ///            32  length        u64, bytes of data
 ///            40  page entries  u32, 1,024
 ///            44  zero          16 bytes
-///            60  checksum      of the 60 bytes before
+///            60  checksum      of the preceding 60 bytes
 /// </code>
-/// A frame's checksum is of its data alone, so that a whole copy may carry it over. A page's is of the blob id (16 bytes), the page's
-/// number (u64) and its entries, so that a page of another blob or place is noticed. The header is last because the length is not always
-/// known first.
+/// A frame checksum covers only the frame's data, so a full copy can reuse it. A page checksum covers the blob id (16 bytes), the page
+/// number (u64) and the entries, which detects a misplaced page or one from another blob. The header comes last because the length is not
+/// always known in advance.
 /// </remarks>
 internal static class BlobLayout
 {
@@ -57,7 +57,7 @@ internal static class BlobLayout
 
     public static long StoredLength(long length) => HeaderOffset(length) + HeaderSize;
 
-    /// <summary>The length of the blob whose file has this length; of a damaged file the nearest below, 0 for the shortest.</summary>
+    /// <summary>Converts a file size to the data length. Invalid sizes round down, to a minimum of 0.</summary>
     public static long LengthOf(long storedLength)
     {
         long low = 0;
@@ -86,8 +86,8 @@ internal static class BlobLayout
         return Crc32C.Append(Crc32C.Append(0, place), entries);
     }
 
-    /// <summary>Writes pages and header of a blob whose data lie in memory whole.</summary>
-    /// <param name="trailer">What follows the data in the file: <see cref="StoredLength"/> less the data's length.</param>
+    /// <summary>Writes the checksum pages and header for an in-memory blob.</summary>
+    /// <param name="trailer">The destination. Its size is <see cref="StoredLength"/> minus the data length.</param>
     public static void WriteTrailer(ReadOnlySpan<byte> data, Span<byte> trailer, BlobId id)
     {
         for (int page = 0; page < Pages(data.Length); page++)
@@ -107,7 +107,7 @@ internal static class BlobLayout
         WriteHeader(trailer[^HeaderSize..], id, data.Length);
     }
 
-    /// <summary>True when a blob that lies in memory whole is what was written, to the last bit.</summary>
+    /// <summary>Verifies an in-memory blob against its trailer.</summary>
     public static bool IsWhole(ReadOnlySpan<byte> stored, BlobId id, int length)
     {
         Span<byte> expected = new byte[stored.Length - length];
@@ -128,19 +128,18 @@ internal static class BlobLayout
         BinaryPrimitives.WriteUInt32LittleEndian(header[ChecksumOffset..], Crc32C.Append(0, header[..ChecksumOffset]));
     }
 
-    /// <summary>Returns when the header is that of the blob.</summary>
-    /// <exception cref="BlobCorruptException">The header is damaged, of another blob, or of a layout this version does not
-    /// know.</exception>
+    /// <summary>Validates a header against the expected blob id and length.</summary>
+    /// <exception cref="BlobCorruptException">The header is corrupt, belongs to another blob, or has an unsupported format.</exception>
     public static void CheckHeader(ReadOnlySpan<byte> header, BlobId id, long length)
     {
         if (!header[..Magic.Length].SequenceEqual(Magic))
         {
-            throw new BlobCorruptException(id, "there is no header where the recorded length puts it");
+            throw new BlobCorruptException(id, "no header found at the expected offset");
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[ChecksumOffset..]) != Crc32C.Append(0, header[..ChecksumOffset]))
         {
-            throw new BlobCorruptException(id, "its header fails its checksum");
+            throw new BlobCorruptException(id, "header checksum mismatch");
         }
 
         ushort version = BinaryPrimitives.ReadUInt16LittleEndian(header[VersionOffset..]);
@@ -150,19 +149,19 @@ internal static class BlobLayout
             || BinaryPrimitives.ReadUInt32LittleEndian(header[PageEntriesOffset..]) != EntriesPerPage
             || header[ZeroOffset..ChecksumOffset].ContainsAnyExcept((byte)0))
         {
-            throw new BlobCorruptException(id, $"its layout (version {version}) is not known to this release");
+            throw new BlobCorruptException(id, $"this release does not support its format (version {version})");
         }
 
         var storedId = new BlobId(BinaryPrimitives.ReadUInt128BigEndian(header[IdOffset..]));
         if (storedId != id)
         {
-            throw new BlobCorruptException(id, $"its file is that of blob {storedId}");
+            throw new BlobCorruptException(id, $"the file contains blob {storedId}");
         }
 
         long storedLength = BinaryPrimitives.ReadInt64LittleEndian(header[LengthOffset..]);
         if (storedLength != length)
         {
-            throw new BlobCorruptException(id, $"its file says {storedLength} bytes where the record says {length}");
+            throw new BlobCorruptException(id, $"the length is {storedLength} bytes in the file header but {length} in the metadata");
         }
     }
 }

@@ -5,16 +5,14 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>
-/// Reads a range of a blob's file, verifying each frame before any byte of it is handed out. Reads complete synchronously.
-/// </summary>
+/// <summary>Reads a range of a blob file, verifying each frame before returning any of its data. Reads complete synchronously.</summary>
 /// <remarks>
-/// Whole frames are read straight into the caller's memory; give it room for 64 KiB or more and nothing is copied. (Bytes of a frame that
-/// fails are in that memory then, but the read throws and says so.) A small blob is one open, one read, one close.
+/// Whole frames are read directly into the caller's buffer, so a buffer of at least 64 KiB avoids a copy. If verification fails, the read throws and
+/// the buffer may contain corrupt data. A small blob takes one open, one read and one close.
 /// </remarks>
 internal sealed class BlobReadStream : Stream
 {
-    // Up to here the whole file is read at once: a second read would cost more than copying so few bytes.
+    // Files up to this size are read in one call, because the copy is cheaper than a second read.
     private const int WholeFileLimit = BlobLayout.FrameSize - 1;
 
     private readonly BlobId _id;
@@ -53,8 +51,8 @@ internal sealed class BlobReadStream : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Opens a range that lies within the blob.</summary>
-    /// <param name="file">The blob's file, owned from now on.</param>
+    /// <summary>Opens a range, which must be within the blob.</summary>
+    /// <param name="file">The blob's file. The stream takes ownership of it.</param>
     public static BlobReadStream Open(IStorageFile file, BlobId id, long blobLength, long offset, long length)
     {
         var stream = new BlobReadStream(file, id, blobLength, offset, length);
@@ -82,7 +80,7 @@ internal sealed class BlobReadStream : Stream
             int read = frame == _bufferedFrame ? CopyBuffered(room) : ReadWholeFrames(frame, room);
             if (read == 0)
             {
-                // Stopping at the border of a frame lets the next call read whole frames again.
+                // Stop at the frame boundary so that the next call can read whole frames.
                 if (total > 0)
                 {
                     break;
@@ -171,9 +169,7 @@ internal sealed class BlobReadStream : Stream
         }
     }
 
-    /// <summary>
-    /// Reads header and, where one read does, more. A byte beyond the header is asked for too: getting none proves the end.
-    /// </summary>
+    /// <summary>Reads the header, along with the last checksum page or the whole file when useful. Requests one extra byte to detect trailing data.</summary>
     private void ReadTrailer()
     {
         long stored = BlobLayout.StoredLength(_length);
@@ -230,7 +226,7 @@ internal sealed class BlobReadStream : Stream
         return count;
     }
 
-    /// <summary>Reads as many whole frames as there is room for; 0 when not even one can go straight to the caller.</summary>
+    /// <summary>Reads whole frames directly into the buffer. Returns 0 if the position is unaligned or no frame fits.</summary>
     private int ReadWholeFrames(long frame, Span<byte> room)
     {
         long start = frame * BlobLayout.FrameSize;
@@ -288,7 +284,7 @@ internal sealed class BlobReadStream : Stream
         int length = BlobLayout.EntriesInPage(_length, page) * BlobLayout.EntrySize;
         if (BlobLayout.PageChecksum(_id, page, _page.AsSpan(offset, length)) != EntryAt(offset + length))
         {
-            throw new BlobCorruptException(_id, $"page {page} of its checksums fails its own");
+            throw new BlobCorruptException(_id, $"checksum page {page} is invalid");
         }
 
         _bufferedPage = page;
@@ -298,7 +294,7 @@ internal sealed class BlobReadStream : Stream
     {
         if (Crc32C.Append(0, bytes) != expected)
         {
-            throw new BlobCorruptException(_id, $"the {bytes.Length} bytes from {frame * BlobLayout.FrameSize} fail their checksum");
+            throw new BlobCorruptException(_id, $"checksum mismatch in {bytes.Length} bytes at offset {frame * BlobLayout.FrameSize}");
         }
     }
 
@@ -307,7 +303,7 @@ internal sealed class BlobReadStream : Stream
         CheckPresent(read, expected, start);
         if (read > expected)
         {
-            throw new BlobCorruptException(_id, $"its file goes on behind byte {start + expected}");
+            throw new BlobCorruptException(_id, $"the file has unexpected data after offset {start + expected}");
         }
     }
 
@@ -315,7 +311,7 @@ internal sealed class BlobReadStream : Stream
     {
         if (read < expected)
         {
-            throw new BlobCorruptException(_id, $"its file ends at byte {start + read}, before {start + expected}");
+            throw new BlobCorruptException(_id, $"the file is truncated at offset {start + read}; expected at least {start + expected} bytes");
         }
     }
 }

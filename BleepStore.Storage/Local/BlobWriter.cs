@@ -6,17 +6,13 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>
-/// Writes one blob's bytes and trailer to an open file: few large writes from one pooled buffer, whatever pieces the source comes in.
-/// </summary>
+/// <summary>Writes a blob's data and trailer to an open file, using a pooled buffer to coalesce small reads into large writes.</summary>
 internal sealed class BlobWriter : IDisposable
 {
-    /// <summary>
-    /// Four frames: long enough that the call costs little beside the bytes, short enough to stay in the processor's cache.
-    /// </summary>
+    /// <summary>Four frames: large enough to amortize the system call, small enough to stay in the CPU cache.</summary>
     public const int BufferSize = 4 * BlobLayout.FrameSize;
 
-    // The device works on the first megabytes while the digests of the next ones are computed; the final sync has little left.
+    // Starting writeback early overlaps disk I/O with hashing and shortens the final sync.
     private const long WritebackStride = 1024 * 1024;
 
     private readonly IStorageFile _file;
@@ -36,14 +32,14 @@ internal sealed class BlobWriter : IDisposable
         _id = id;
         _announced = announced;
 
-        // A blob that fits, trailer included, is one write. The byte more lets the source be read to its end, and beyond a false length.
+        // A blob that fits in the buffer with its trailer takes one write. The extra byte detects the end of the source or an overrun.
         long whole = announced is long length ? BlobLayout.StoredLength(length) + 1 : long.MaxValue;
         _buffer = UploadBuffers.Pool.Rent((int)Math.Min(whole, BufferSize));
         _capacity = Math.Min(_buffer.Length, BufferSize);
         _frames = ArrayPool<uint>.Shared.Rent((int)Math.Clamp(BlobLayout.Frames(announced ?? 0), 16, 64 * 1024));
     }
 
-    /// <summary>Reads <paramref name="content"/> to its end and writes the whole file; returns the plain length.</summary>
+    /// <summary>Writes all of <paramref name="content"/> and the trailer. Returns the data length.</summary>
     public async ValueTask<long> WriteAsync(Stream content, CancellationToken cancellationToken)
     {
         while (true)
@@ -110,7 +106,7 @@ internal sealed class BlobWriter : IDisposable
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[^BlobLayout.EntrySize..], checksum);
     }
 
-    /// <summary>Room for the next piece of the trailer, behind what waits in the buffer.</summary>
+    /// <summary>Reserves buffer space for the next part of the trailer, flushing first if needed.</summary>
     private Span<byte> Reserve(int length)
     {
         if (_buffer.Length - _filled < length)
@@ -154,5 +150,5 @@ internal sealed class BlobWriter : IDisposable
 
     private EndOfStreamException WrongLength(long length, string qualifier) =>
         new(string.Create(
-            CultureInfo.InvariantCulture, $"The source of blob {_id} has {qualifier}{length} bytes; {_announced} were announced."));
+            CultureInfo.InvariantCulture, $"The source of blob {_id} has {qualifier}{length} bytes; expected {_announced}."));
 }

@@ -6,16 +6,16 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Storage.Local;
 
 /// <summary>
-/// Keeps blobs in files. A small one of announced length goes into a pack (see <see cref="PackStore"/>), and its locator says where. Any other
-/// has a file of its own, <c>{root}/{last two hex digits}/{blob id}</c>, and no locator: written under a temporary name, made durable, then
-/// renamed, so that a file with a blob's name is whole. Its bytes are described at <see cref="BlobLayout"/>.
+/// Stores blobs on the local file system. Small blobs of known length are appended to packs (see <see cref="PackStore"/>) and have a locator. Every
+/// other blob is a separate file, <c>{root}/{last two hex digits}/{blob id}</c>, in the <see cref="BlobLayout"/> format. The file is written under a
+/// temporary name, synced and then renamed, so a partial blob is never visible.
 /// </summary>
 /// <remarks>
-/// A delete is durable on return: the caller forgets the blob then, and no sweep would find one of a boot that was swept already.
+/// Deletes must be durable on return. The caller then drops its record of the blob, and a boot is swept only once, so a lost delete would leak space.
 /// </remarks>
 public sealed class LocalObjectStorage : IObjectStorage
 {
-    /// <summary>What <see cref="StoredBlob.Backend"/> says of blobs kept here.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this backend.</summary>
     public const string BackendName = "local";
 
     private readonly StorageRoot _root;
@@ -26,13 +26,11 @@ public sealed class LocalObjectStorage : IObjectStorage
     private long _healthChecks;
     private bool _disposed;
 
-    /// <summary>
-    /// Keeps blobs in <paramref name="root"/>, which it takes over and disposes; nothing can be written before the root is claimed.
-    /// </summary>
-    /// <param name="crashPoints">Null for none.</param>
-    /// <param name="packs">What goes into packs, and their upkeep; null for nothing and none, see <see cref="PackOptions.Off"/>.</param>
-    /// <param name="time">Paces the upkeep of packs; null for the system's.</param>
-    /// <param name="maximumSyncThreads">How many blobs can be made durable at once.</param>
+    /// <summary>Takes ownership of <paramref name="root"/>. The root must be claimed before the first write.</summary>
+    /// <param name="crashPoints">Optional crash injection for tests.</param>
+    /// <param name="packs">Pack and compaction settings. Defaults to <see cref="PackOptions.Off"/>.</param>
+    /// <param name="time">The clock used to throttle compaction. Defaults to the system clock.</param>
+    /// <param name="maximumSyncThreads">The maximum number of concurrent syncs.</param>
     public LocalObjectStorage(
         StorageRoot root,
         ICrashPoints? crashPoints = null,
@@ -89,7 +87,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
     {
         await using var content = await OpenAsync(source, offset, length, cancellationToken)
-            ?? throw new FileNotFoundException($"Blob {source.Id} is absent.");
+            ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
         return await WriteAsync(address, content, length, cancellationToken);
     }
 
@@ -100,7 +98,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         return new ValueTask(blob.Locator.Length > 0 ? Packs.DeleteAsync(blob) : _directories.DeleteAsync(blob.Id));
     }
 
-    /// <summary>Plain length of a blob that has a file of its own; null where there is none.</summary>
+    /// <summary>Returns the data length of a blob stored as a separate file, or null if there is no such file.</summary>
     public ValueTask<long?> FindLengthAsync(BlobId id, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -128,7 +126,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>Makes a small file durable and removes it. A full disk is no failure: what is there can be read and deleted.</remarks>
+    /// <remarks>Writes, syncs and deletes a small file. A full disk passes, because reads and deletes still work.</remarks>
     public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -157,7 +155,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         _root.Dispose();
     }
 
-    /// <summary>What is worth reserving at once: a blob of one write is laid out in one piece anyway.</summary>
+    /// <summary>Returns the size to preallocate. A blob written in one call is contiguous without preallocation.</summary>
     private static long RoomFor(long? length)
     {
         long stored = length is long known ? BlobLayout.StoredLength(known) : 0;
@@ -188,7 +186,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         }
         catch
         {
-            // The caller must learn why the write failed; nothing is readable under a temporary name, and the next start removes it.
+            // Ignore cleanup errors to preserve the original exception. Leftover temporary files are deleted at startup.
             _fileSystem.TryDelete(temporary);
             throw;
         }
@@ -208,7 +206,7 @@ public sealed class LocalObjectStorage : IObjectStorage
         }
     }
 
-    /// <summary>The steps that make a written file a blob, run where waiting for the disk stalls nobody.</summary>
+    /// <summary>Syncs a temporary file and renames it into place. Runs on a sync thread.</summary>
     private sealed record Publication(
         LocalObjectStorage Storage, IStorageFile File, string Temporary, BlobId Id, CancellationToken CancellationToken)
     {

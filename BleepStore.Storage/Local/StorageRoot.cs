@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local;
 
 /// <summary>
-/// The directory that local blobs live in, held by this process alone. Opening it locks it, reads whose it is and clears what a crash left
-/// half-written; <see cref="Claim"/> then makes the boot durable, after which blobs may be written.
+/// The root directory for local blobs. Opening it takes an exclusive lock, reads the store identity and deletes incomplete writes. Call
+/// <see cref="Claim"/> before writing blobs.
 /// </summary>
 public sealed class StorageRoot : IDisposable
 {
@@ -33,7 +33,7 @@ public sealed class StorageRoot : IDisposable
     /// <summary>Absolute path of the directory.</summary>
     public string Path { get; }
 
-    /// <summary>True where a store keeps its blobs already.</summary>
+    /// <summary>Returns whether the path is an initialized storage root.</summary>
     public static bool IsThere(string path) => File.Exists(System.IO.Path.Join(path, IdentityFile));
 
     /// <summary>The store this root belongs to, 32 hex digits; null for a new one.</summary>
@@ -42,7 +42,7 @@ public sealed class StorageRoot : IDisposable
     /// <summary>The highest boot that may have written here; 0 for a new root.</summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
-    /// <summary>True where the directory was taken for looking at it alone.</summary>
+    /// <summary>Whether the root was opened with <see cref="Inspect"/>.</summary>
     public bool IsReadOnly { get; private init; }
 
     /// <summary>The boot of this process; null until <see cref="Claim"/>.</summary>
@@ -56,12 +56,12 @@ public sealed class StorageRoot : IDisposable
 
     internal string Packs { get; }
 
-    /// <summary>False for a root that is only looked at and was last written by a release without packs.</summary>
+    /// <summary>False for a read-only root last written by a release without pack support.</summary>
     internal bool HasPacks => Directories().Contains(PackDirectory);
 
-    /// <summary>Takes the directory, made when absent (owner only), for this process.</summary>
-    /// <exception cref="StoreLockedException">Another process holds it.</exception>
-    /// <exception cref="InvalidDataException"><c>store.json</c> is damaged, or a directory within is a symbolic link.</exception>
+    /// <summary>Opens and locks the directory, creating it with owner-only permissions if needed.</summary>
+    /// <exception cref="StoreLockedException">Another process has locked the directory.</exception>
+    /// <exception cref="InvalidDataException"><c>store.json</c> is corrupt, or a subdirectory is a symbolic link.</exception>
     public static StorageRoot Open(IFileSystem fileSystem, string path)
     {
         string absolute = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(path));
@@ -84,11 +84,9 @@ public sealed class StorageRoot : IDisposable
         }
     }
 
-    /// <summary>
-    /// Takes an existing directory for looking at it alone: nothing but its lock is written, nothing cleared, and nothing can be claimed.
-    /// </summary>
-    /// <exception cref="StoreLockedException">Another process holds it.</exception>
-    /// <exception cref="InvalidDataException"><c>store.json</c> is damaged, or a directory within is a symbolic link.</exception>
+    /// <summary>Opens and locks an existing directory in read-only mode. Only the lock file is written, and the root cannot be claimed.</summary>
+    /// <exception cref="StoreLockedException">Another process has locked the directory.</exception>
+    /// <exception cref="InvalidDataException"><c>store.json</c> is corrupt, or a subdirectory is a symbolic link.</exception>
     public static StorageRoot Inspect(IFileSystem fileSystem, string path)
     {
         string absolute = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(path));
@@ -106,15 +104,15 @@ public sealed class StorageRoot : IDisposable
         }
     }
 
-    /// <summary>Makes it durable that this boot of this store may have written here; after that blobs may be.</summary>
-    /// <param name="storeId">16 random bytes as 32 lower-case hex digits, the same for the whole life of the store.</param>
-    /// <param name="boot">Higher than <see cref="HighestBoot"/>, so that no blob id was ever used before.</param>
+    /// <summary>Durably claims the root for this store and boot. Call this before writing blobs.</summary>
+    /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
+    /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
     /// <exception cref="ForeignStoreException">The root belongs to another store; nothing was changed.</exception>
     public void Claim(string storeId, uint boot)
     {
         if (IsReadOnly)
         {
-            throw new InvalidOperationException("The storage root was opened for reading alone.");
+            throw new InvalidOperationException("The storage root is open in read-only mode.");
         }
 
         if (!StoreIdentity.IsStoreId(storeId))
@@ -146,7 +144,7 @@ public sealed class StorageRoot : IDisposable
         KeepRoomForNext(next, bytes);
     }
 
-    // A file that the next start writes over: a disk without a free byte must not hinder it. Its bytes are never read.
+    // Reserves space for the next identity file so that the server can restart on a full disk. The content is never read.
     private void KeepRoomForNext(string path, byte[] bytes)
     {
         try
@@ -156,14 +154,14 @@ public sealed class StorageRoot : IDisposable
         }
         catch (StorageFullException)
         {
-            // The next start finds room or says that there is none.
+            // The next startup reports the error if the disk is still full.
         }
     }
 
-    /// <summary>Lets another process have the directory.</summary>
+    /// <summary>Releases the directory lock.</summary>
     public void Dispose() => _lock.Dispose();
 
-    /// <summary>Names of the directories within, each durable.</summary>
+    /// <summary>Returns the names of the subdirectories.</summary>
     internal List<string> Directories()
     {
         var names = new List<string>();
@@ -189,7 +187,7 @@ public sealed class StorageRoot : IDisposable
     {
         _identity = ReadIdentity();
         _ = Directories();
-        // A directory that an earlier process made just before it died may have a name that is not durable yet.
+        // A previous process may have crashed between creating a subdirectory and syncing the root.
         SyncNames();
         FileSystem.CreateDirectory(Temporary);
         FileSystem.CreateDirectory(Multipart);
@@ -211,9 +209,7 @@ public sealed class StorageRoot : IDisposable
         return StoreIdentity.Parse(bytes.AsMemory(0, file.Read(bytes, 0)), path);
     }
 
-    /// <summary>
-    /// Removes files whose writes were never acknowledged. Again until none is found, as entries shift while a directory is read.
-    /// </summary>
+    /// <summary>Deletes unacknowledged temporary files. Repeats until none remain, because deleting during enumeration can skip entries.</summary>
     private void Empty(string directory)
     {
         bool found;
@@ -231,7 +227,7 @@ public sealed class StorageRoot : IDisposable
         while (found);
     }
 
-    // A process may have made the root just before it died: its name is not durable yet.
+    // A previous process may have crashed between creating the root and syncing its parent.
     private static void SyncNameOf(IFileSystem fileSystem, string root)
     {
         if (System.IO.Path.GetDirectoryName(root) is not { } parent)
@@ -246,7 +242,7 @@ public sealed class StorageRoot : IDisposable
         }
         catch (UnauthorizedAccessException)
         {
-            // Where this process may not read, none of its kind made the root.
+            // If the parent is unreadable, BleepStore did not create the root.
         }
     }
 

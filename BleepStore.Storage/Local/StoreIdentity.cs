@@ -2,9 +2,7 @@ using System.Text.Json;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>
-/// What <c>store.json</c> holds: which store a storage root belongs to, and the highest boot that may have written there.
-/// </summary>
+/// <summary>The content of <c>store.json</c>: the owning store and the highest boot number that may have written to the storage.</summary>
 internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
 {
     public const int StoreIdLength = 32;
@@ -17,8 +15,8 @@ internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
     public static bool IsStoreId(string text) =>
         text.Length == StoreIdLength && text.All(static c => c is (>= '0' and <= '9') or (>= 'a' and <= 'f'));
 
-    /// <summary>Reads the file's text.</summary>
-    /// <exception cref="InvalidDataException">The bytes are not what <see cref="ToBytes"/> wrote.</exception>
+    /// <summary>Parses the output of <see cref="ToBytes"/>.</summary>
+    /// <exception cref="InvalidDataException">The file is corrupt or from a newer release.</exception>
     public static StoreIdentity Parse(ReadOnlyMemory<byte> bytes, string path)
     {
         try
@@ -33,12 +31,12 @@ internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
             string storeId = root.GetProperty(StoreIdName).GetString() ?? "";
             return IsStoreId(storeId)
                 ? new StoreIdentity(storeId, root.GetProperty(HighestBootName).GetUInt32())
-                : throw new InvalidDataException($"{path} is damaged: its store id is not 32 hex digits.");
+                : throw new InvalidDataException($"{path} is corrupt: its store id is not 32 hex digits.");
         }
         catch (Exception exception)
             when (exception is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            throw new InvalidDataException($"{path} is damaged: {exception.Message}", exception);
+            throw new InvalidDataException($"{path} is corrupt: {exception.Message}", exception);
         }
     }
 
@@ -59,13 +57,13 @@ internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
     }
 }
 
-/// <summary>A storage root belongs to another store: its blobs are not those the metadata speaks of.</summary>
+/// <summary>Thrown when the storage root and the metadata belong to different stores.</summary>
 /// <param name="root">The storage root.</param>
-/// <param name="storeId">The store id it carries.</param>
+/// <param name="storeId">The store id found in the storage root.</param>
 /// <param name="expected">The store id of the metadata.</param>
 public sealed class ForeignStoreException(string root, string storeId, string expected)
-    : IOException($"The storage root {root} belongs to store {storeId}, the metadata to store {expected}. One of the two paths is wrong.")
+    : IOException($"The storage root {root} belongs to store {storeId}, but the metadata belongs to store {expected}. Check both locations in the configuration.")
 {
-    /// <summary>The store id that the root carries.</summary>
+    /// <summary>The store id found in the storage root.</summary>
     public string StoreId { get; } = storeId;
 }

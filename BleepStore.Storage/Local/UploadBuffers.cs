@@ -3,13 +3,13 @@ using System.Buffers;
 namespace BleepStore.Storage.Local;
 
 /// <summary>
-/// The large arrays that bytes of uploads gather in. The pool that all share keeps one of each size for each thread that gave one back, which after a
-/// burst is a quarter of a megabyte for dozens of threads; this one keeps a few.
+/// A small dedicated pool of upload buffers. The shared pool caches one array of each size per thread, which would retain 256 KiB on dozens of
+/// threads after a burst.
 /// </summary>
 internal static class UploadBuffers
 {
     private const int Kept = 16;
 
-    /// <summary>A blob's buffer, and the largest entry of a pack, which has a header and a trailer too.</summary>
+    /// <summary>Sized for a blob write buffer or the largest pack entry, including its header and trailer.</summary>
     public static ArrayPool<byte> Pool { get; } = ArrayPool<byte>.Create(2 * BlobWriter.BufferSize, Kept);
 }

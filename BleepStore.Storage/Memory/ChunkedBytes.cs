@@ -1,8 +1,6 @@
 namespace BleepStore.Storage.Memory;
 
-/// <summary>
-/// Bytes of any length in pieces, so that a large blob needs no large array and its source is read without a second copy.
-/// </summary>
+/// <summary>A growable buffer made of chunks, so that a large blob needs neither a large array nor an extra copy.</summary>
 internal sealed class ChunkedBytes
 {
     public const int ChunkSize = 256 * 1024;
@@ -11,7 +9,7 @@ internal sealed class ChunkedBytes
 
     public long Length { get; private set; }
 
-    /// <summary>Room for the next read, never empty; a byte beyond the announced length lets the source end or be found too long.</summary>
+    /// <summary>Returns a nonempty buffer to fill. One byte beyond the declared length detects the end of the source or an overrun.</summary>
     public Memory<byte> Room(long? announced)
     {
         int filled = (int)(Length % ChunkSize);
@@ -26,7 +24,7 @@ internal sealed class ChunkedBytes
 
     public void Advance(int count) => Length += count;
 
-    /// <summary>Frees what <see cref="Room"/> gave and nobody filled. No more room is asked for afterwards.</summary>
+    /// <summary>Releases unused capacity. Do not call <see cref="Room"/> afterward.</summary>
     public void Trim()
     {
         if (_chunks.Count == 0)
@@ -45,7 +43,7 @@ internal sealed class ChunkedBytes
         }
     }
 
-    /// <summary>Copies from <paramref name="offset"/>; fewer bytes than there is room for only at the end of a chunk.</summary>
+    /// <summary>Copies data from <paramref name="offset"/>, stopping at the end of the chunk.</summary>
     public int Read(long offset, Span<byte> destination)
     {
         int within = (int)(offset % ChunkSize);
@@ -56,7 +54,7 @@ internal sealed class ChunkedBytes
     }
 }
 
-/// <summary>Reads a range of a blob in memory; the blob may be deleted meanwhile.</summary>
+/// <summary>Reads a range of an in-memory blob. Remains valid if the blob is deleted.</summary>
 internal sealed class ChunkedReadStream(ChunkedBytes bytes, long offset, long length) : Stream
 {
     private readonly long _end = offset + length;

@@ -3,11 +3,11 @@ using System.Runtime.CompilerServices;
 
 namespace BleepStore.Storage.Memory;
 
-/// <summary>Keeps blobs in memory, for tests and throw-away servers: everything is gone with the process.</summary>
-/// <param name="maxSizeBytes">Bytes that all blobs together may have; null for no bound.</param>
+/// <summary>Stores blobs in memory, for tests and temporary servers. All data is lost when the process exits.</summary>
+/// <param name="maxSizeBytes">The total size limit, or null for no limit.</param>
 public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStorage
 {
-    /// <summary>What <see cref="StoredBlob.Backend"/> says of blobs kept here.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this backend.</summary>
     public const string BackendName = "memory";
 
     private readonly ConcurrentDictionary<BlobId, ChunkedBytes> _blobs = new();
@@ -43,7 +43,7 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
                 bytes.Advance(read);
                 if (bytes.Length > length)
                 {
-                    throw new EndOfStreamException($"The source of blob {address.Id} has more than the {length} bytes announced.");
+                    throw new EndOfStreamException($"The source of blob {address.Id} exceeds its declared length of {length} bytes.");
                 }
 
                 if (bytes.Length > reserved)
@@ -55,13 +55,13 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
 
             if (length is long announced && bytes.Length != announced)
             {
-                throw new EndOfStreamException($"The source of blob {address.Id} has {bytes.Length} bytes; {announced} were announced.");
+                throw new EndOfStreamException($"The source of blob {address.Id} has {bytes.Length} bytes; expected {announced}.");
             }
 
             bytes.Trim();
             if (!_blobs.TryAdd(address.Id, bytes))
             {
-                throw new IOException($"Blob {address.Id} exists.");
+                throw new IOException($"Blob {address.Id} already exists.");
             }
         }
         catch
@@ -88,7 +88,7 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
 #pragma warning disable CA2000 // The caller disposes.
         return bytes.Length == blob.Length
             ? ValueTask.FromResult<Stream?>(new ChunkedReadStream(bytes, offset, length))
-            : throw new BlobCorruptException(blob.Id, $"it has {bytes.Length} bytes where the record says {blob.Length}");
+            : throw new BlobCorruptException(blob.Id, $"the length is {bytes.Length} bytes in storage but {blob.Length} in the metadata");
 #pragma warning restore CA2000
     }
 
@@ -97,7 +97,7 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
         StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
     {
         await using var content = await OpenAsync(source, offset, length, cancellationToken)
-            ?? throw new FileNotFoundException($"Blob {source.Id} is absent.");
+            ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
         return await WriteAsync(address, content, length, cancellationToken);
     }
 
@@ -140,7 +140,7 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
         if (used > maxSizeBytes)
         {
             Interlocked.Add(ref _used, -count);
-            throw new StorageFullException($"The memory store may hold {maxSizeBytes} bytes; {count} more do not fit.");
+            throw new StorageFullException($"Storing {count} more bytes would exceed the in-memory storage limit of {maxSizeBytes} bytes.");
         }
     }
 }

@@ -5,21 +5,21 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Sqlite;
 
 /// <summary>
-/// A database of objects in frames of 64 KiB, held by this process alone. A name refers to content by its number, so that copies share it. Numbers in
-/// <c>dead</c> have content that no name refers to: that of unfinished uploads, and what was deleted and is not yet removed.
+/// Stores objects as 64 KiB frames in an exclusively locked SQLite database. Names refer to content by number, so copies share data. The <c>dead</c>
+/// table lists unreferenced content: incomplete uploads and deleted objects that are not yet purged.
 /// </summary>
 internal sealed class SqliteBlobProvider : IBlobProvider
 {
-    /// <summary>What <see cref="StoredBlob.Backend"/> says of blobs kept here.</summary>
+    /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "sqlite";
 
     private const int FramesPerPurge = 256;
     private const int NamesPerPage = 1000;
 
-    // Frames of one content: 2^26 of 64 KiB are 4 TiB.
+    // Allows 2^26 frames of 64 KiB, or 4 TiB, per object.
     public const int FrameBits = 26;
 
-    // Large pages, for frames fill many. What purges is repeated by the next start, so it need not be durable.
+    // Large pages suit 64 KiB frames. Purges need not be durable because they are repeated after a restart.
     private const string Settings = "PRAGMA page_size = 32768; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;";
     private const string PurgeSettings = "PRAGMA synchronous = NORMAL;";
 
@@ -44,10 +44,10 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     private readonly HashSet<long> _deleted;
     private long _content;
 
-    /// <summary>Opens a database, made when absent.</summary>
-    /// <param name="path">Its file; lock and journal stand beside it.</param>
-    /// <param name="mayRemove">False to leave what a killed process did not finish, for a look at it.</param>
-    /// <exception cref="StoreLockedException">Another process holds it.</exception>
+    /// <summary>Opens the database, creating it if needed.</summary>
+    /// <param name="path">The database file. The lock file and WAL are created in the same directory.</param>
+    /// <param name="mayRemove">False to preserve incomplete work from a crashed process for inspection.</param>
+    /// <exception cref="StoreLockedException">Another process has locked the database.</exception>
     public SqliteBlobProvider(string path, bool mayRemove)
     {
         _path = Path.GetFullPath(path);
@@ -56,7 +56,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         _lock = _fileSystem.Lock(_path + ".lock");
         try
         {
-            // For its owner alone: SQLite gives its journal the rights of the database.
+            // Create the file with owner-only permissions, which SQLite then applies to the WAL.
             (_fileSystem.OpenFile(_path, writable: true) ?? _fileSystem.CreateFile(_path, preallocateBytes: 0)).Dispose();
             _writer = SqliteConnection.Open(_path, Settings + Schema);
             _purger = SqliteConnection.Open(_path, PurgeSettings);
@@ -112,7 +112,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         (long Number, long Length) found;
         lock (_reads)
         {
-            // Known as a read before anybody can remove the content.
+            // Register the read under the lock so that the content cannot be purged first.
             found = Read(reader => Find(reader, name.Name));
             _reads[found.Number] = _reads.GetValueOrDefault(found.Number) + 1;
         }
@@ -151,7 +151,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         return Task.FromResult(new ProviderPage(rows, rows.Count < NamesPerPage ? null : rows[^1].Item1));
     }
 
-    /// <summary>Uploads of earlier processes are deleted content.</summary>
+    /// <summary>Purges unreferenced content, which includes incomplete uploads from earlier processes.</summary>
     public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken)
     {
         await PurgeAsync(cancellationToken);
@@ -180,9 +180,9 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     private static (long Number, long Length) Find(SqliteConnection connection, string name)
         => connection.First<(long, long)?>("SELECT content, length FROM objects WHERE name = ?", row => (row.Number(0), row.Number(1)), name)
-            ?? throw new ProviderRefusalException(FaultKind.Absent, $"there is no {name}");
+            ?? throw new ProviderRefusalException(FaultKind.Absent, $"{name} does not exist");
 
-    /// <summary>Reads by a connection that nobody else uses meanwhile.</summary>
+    /// <summary>Runs a query with exclusive use of a pooled connection.</summary>
     public T Read<T>(Func<SqliteConnection, T> read)
     {
         var reader = _readers.TryTake(out var idle) ? idle : SqliteConnection.Open(_path, PurgeSettings);
@@ -201,7 +201,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         await _writing.WaitAsync(cancellationToken);
         try
         {
-            // It waits for the disk.
+            // The commit blocks on disk I/O.
             await Task.Run(() => _writer.InTransaction(work), CancellationToken.None);
         }
         finally
@@ -214,7 +214,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     {
         if (_writer.Run("INSERT INTO objects VALUES (?, ?, ?) ON CONFLICT DO NOTHING", name, number, length) == 0)
         {
-            throw new ProviderRefusalException(FaultKind.Exists, $"there is a {name}");
+            throw new ProviderRefusalException(FaultKind.Exists, $"{name} already exists");
         }
     }
 
@@ -244,7 +244,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         }
     }
 
-    /// <summary>Removes deleted content that nobody reads, in steps that hold up no other writer for long.</summary>
+    /// <summary>Purges deleted content that has no active readers, in small batches to avoid blocking other writers.</summary>
     private async Task PurgeAsync(CancellationToken cancellationToken)
     {
         while (true)

@@ -3,11 +3,11 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Hands whatever waits to one blocking action, again and again while more comes: what was asked for during a sync shares the next one.
-/// One group at a time; nothing runs while nothing waits.
+/// Processes queued items in batches, one batch at a time. Items added during a batch form the next one and share its sync. Uses no thread while
+/// idle.
 /// </summary>
-/// <param name="threads">Where the action runs.</param>
-/// <param name="work">Does the whole group and tells each of its members; must not throw, and must not keep the list.</param>
+/// <param name="threads">The threads that run the batches.</param>
+/// <param name="work">Processes a batch and completes each item. Must not throw or retain the list.</param>
 internal sealed class GroupWork<T>(SyncThreads threads, Action<List<T>> work)
 {
     private readonly Lock _lock = new();
@@ -16,7 +16,7 @@ internal sealed class GroupWork<T>(SyncThreads threads, Action<List<T>> work)
     private bool _isRunning;
 
     /// <summary>Queues an item.</summary>
-    /// <exception cref="ObjectDisposedException">The threads were told to end.</exception>
+    /// <exception cref="ObjectDisposedException">The sync threads have been disposed.</exception>
     public void Add(T item)
     {
         lock (_lock)

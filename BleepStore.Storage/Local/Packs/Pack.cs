@@ -2,7 +2,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>One pack: opens it when it is needed, finds blobs in it, and lets one change at a time happen to it.</summary>
+/// <summary>A pack of small blobs. Opens the file on demand, locates blobs in it and serializes changes.</summary>
 internal sealed class Pack
 {
     private readonly PackDirectory _directory;
@@ -11,7 +11,7 @@ internal sealed class Pack
     private PackFile? _current;
     private bool _isGone;
 
-    /// <summary>A pack that exists.</summary>
+    /// <summary>Creates an instance for an existing pack.</summary>
     public Pack(PackDirectory directory, ulong number)
     {
         _directory = directory;
@@ -19,8 +19,8 @@ internal sealed class Pack
         _deletions = new GroupWork<PackDeletion>(directory.SyncThreads, new PackDeleter(this, directory).Delete);
     }
 
-    /// <summary>A pack that is being written.</summary>
-    /// <param name="file">Its file, owned.</param>
+    /// <summary>Creates an instance for a new pack that is being appended to.</summary>
+    /// <param name="file">The pack file. This instance takes ownership of it.</param>
     public Pack(PackDirectory directory, ulong number, PackFile file)
         : this(directory, number)
     {
@@ -30,30 +30,30 @@ internal sealed class Pack
 
     public ulong Number { get; }
 
-    // Made when needed: a large store has many thousand packs.
+    // Computed on demand to save memory; a large store has thousands of packs.
     public string Path => _directory.PathOf(Number);
 
     public string TablePath => _directory.TablePathOf(Number);
 
     /// <summary>
-    /// Held by whoever changes what the pack holds, syncs included: deletes, sealing and the moment in which a compacted copy takes its
-    /// place. Readers do without. Taken before any other lock.
+    /// Serializes deletes, sealing and the switch to a compacted file, including their syncs. Readers do not take it. Acquire it before any other
+    /// lock.
     /// </summary>
     public Lock Changes { get; } = new();
 
     /// <summary>True while entries are appended.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>What it holds and costs; null until its table was read once.</summary>
+    /// <summary>The pack's space usage, or null until its table is first read.</summary>
     public PackUsage? Usage { get; set; }
 
-    /// <summary>Set where compaction met damage or a defect: this process leaves the pack as it is.</summary>
+    /// <summary>Excludes the pack from compaction until restart, after corruption or an unexpected error.</summary>
     public bool IsHeldBack { get; set; }
 
-    /// <summary>When it was last read, in milliseconds of the system's uptime.</summary>
+    /// <summary>The time of the last read, as <see cref="Environment.TickCount64"/>.</summary>
     public long LastUsed { get; private set; }
 
-    /// <summary>The open pack, to be disposed; null when it is no more.</summary>
+    /// <summary>Leases the open file, or returns null if the pack was deleted. The caller must dispose the lease.</summary>
     public PackFile? Lease()
     {
         LastUsed = Environment.TickCount64;
@@ -84,8 +84,8 @@ internal sealed class Pack
         return current;
     }
 
-    /// <summary>Opens a range of a blob; null when it is absent.</summary>
-    /// <exception cref="BlobCorruptException">What stands at its place is not that blob, whole.</exception>
+    /// <summary>Opens a range of a blob, or returns null if the blob does not exist.</summary>
+    /// <exception cref="BlobCorruptException">The entry is corrupt or contains a different blob.</exception>
     public BlobReadStream? OpenRead(StoredBlob blob, long home, long offset, long length)
     {
         using var file = Lease();
@@ -96,7 +96,7 @@ internal sealed class Pack
 #pragma warning restore CA2000
     }
 
-    /// <summary>Deletes a blob, durable once the task ends well; an absent one is success.</summary>
+    /// <summary>Durably deletes a blob. Succeeds if the blob does not exist.</summary>
     public Task DeleteAsync(StoredBlob blob, long home)
     {
         var deletion = new PackDeletion(blob.Id, blob.Length, home);
@@ -104,7 +104,7 @@ internal sealed class Pack
         return deletion.Task;
     }
 
-    /// <summary>The table of the pack as it is now; null when there is no pack, or none whose header can be read.</summary>
+    /// <summary>Returns the current table, or null if the pack is missing or its header is unreadable.</summary>
     public PackTable? ReadTable()
     {
         using var file = Lease();
@@ -115,14 +115,14 @@ internal sealed class Pack
 
         if (!IsActive && file?.File.Length == 0)
         {
-            // Made just before its process died; it never held anything.
+            // The process crashed right after creating this file, so it never held data.
             Usage = new PackUsage(Live: 0, LiveBytes: 0, WastedBytes: 0, HasDamage: false);
         }
 
         return null;
     }
 
-    /// <summary>The pack's table, made anew from the pack where there is none. The pack's header must be readable.</summary>
+    /// <summary>Loads the table, rebuilding it from the pack if needed. The pack header must be valid.</summary>
     public PackTable TableOf(PackFile file)
     {
         if (file.Table is { } known)
@@ -156,7 +156,7 @@ internal sealed class Pack
         }
     }
 
-    /// <summary>Nothing is appended any more: what is known of the pack is written beside it, and it may be closed, or go.</summary>
+    /// <summary>Stops appends and writes the table file. The pack can then be closed, and is deleted if empty.</summary>
     public void Seal()
     {
         lock (Changes)
@@ -174,10 +174,7 @@ internal sealed class Pack
         }
     }
 
-    /// <summary>
-    /// Nothing is appended any more, after an error: what stands behind the entries that are known was never told of. Writes nothing, for
-    /// the disk may be what failed.
-    /// </summary>
+    /// <summary>Stops appends after an error. Data beyond the known entries was never acknowledged. Writes nothing, because the disk may have failed.</summary>
     public void Abandon()
     {
         lock (Changes)
@@ -189,7 +186,7 @@ internal sealed class Pack
         _directory.Opened(this);
     }
 
-    /// <summary>Closes the file once its readers have left.</summary>
+    /// <summary>Closes the file after all readers release it.</summary>
     public void Rest()
     {
         PackFile? current;
@@ -202,9 +199,9 @@ internal sealed class Pack
         current?.Dispose();
     }
 
-    /// <summary>Puts another file in place of the pack's, atomically. The caller holds <see cref="Changes"/>.</summary>
-    /// <param name="path">Where the file stands, durable but for its name.</param>
-    /// <param name="file">The same, opened; owned from now on.</param>
+    /// <summary>Atomically replaces the pack file. The caller must hold <see cref="Changes"/>.</summary>
+    /// <param name="path">The temporary path of the synced replacement.</param>
+    /// <param name="file">The open replacement file. This instance takes ownership of it.</param>
     public void Replace(string path, PackFile file)
     {
         PackFile? before;
@@ -218,10 +215,10 @@ internal sealed class Pack
         before?.Dispose();
     }
 
-    /// <summary>Removes a pack that holds nothing.</summary>
+    /// <summary>Deletes the pack if it has no live blobs.</summary>
     /// <remarks>
-    /// Synced before anybody is told that its blobs are absent: the marks of an earlier process may be seen and not be on the disk, and a loss of power
-    /// would bring the pack back alive.
+    /// The directory is synced before the blobs are reported as gone. Deletion marks from an earlier process may exist only in the page cache, so a
+    /// power loss could otherwise resurrect the blobs.
     /// </remarks>
     public void RemoveIfEmpty()
     {
@@ -241,7 +238,7 @@ internal sealed class Pack
         _directory.FileSystem.TryDelete(TablePath);
         if (!_directory.FileSystem.TryDelete(Path))
         {
-            // The upkeep tries again.
+            // The next compaction pass retries.
             return;
         }
 
@@ -256,7 +253,7 @@ internal sealed class Pack
         _directory.Remove(this);
     }
 
-    /// <summary>Where the entry with that home stands; null when a compaction has left it out.</summary>
+    /// <summary>Maps an entry's original offset to its current offset. Returns null if compaction dropped the entry.</summary>
     public long? Locate(PackFile file, long home) =>
         !file.Header!.Value.IsCompacted ? home : TableOf(file).Find(home) is var (_, entry) ? entry.Offset : null;
 
@@ -277,32 +274,32 @@ internal sealed class Pack
     {
         if (file.Header is not { } header)
         {
-            throw new BlobCorruptException(blob.Id, $"the header of {Path} is damaged or of another pack");
+            throw new BlobCorruptException(blob.Id, $"the header of {Path} is corrupt or belongs to another pack");
         }
 
         if (Locate(file, home) is not long at)
         {
-            return !TableOf(file).HasDamage ? null : throw new BlobCorruptException(blob.Id, $"{Path} is damaged and does not show it");
+            return !TableOf(file).HasDamage ? null : throw new BlobCorruptException(blob.Id, $"its entry was not found in the corrupt pack {Path}");
         }
 
         Span<byte> bytes = stackalloc byte[PackLayout.HeaderSize];
         int read = file.File.Read(bytes, at);
         if (!PackEntryHeader.TryParse(bytes[..read], header.Id, at, out var entry))
         {
-            throw new BlobCorruptException(blob.Id, $"its header at byte {at} of {Path} is damaged");
+            throw new BlobCorruptException(blob.Id, $"the entry header at offset {at} of {Path} is invalid");
         }
 
         if (entry.Id != blob.Id || entry.Length != blob.Length || entry.Home != home)
         {
             throw new BlobCorruptException(
-                blob.Id, $"byte {at} of {Path} begins blob {entry.Id} of {entry.Length} bytes where the record says {blob.Length}");
+                blob.Id, $"the entry at offset {at} of {Path} contains blob {entry.Id} ({entry.Length} bytes); expected this blob with {blob.Length} bytes");
         }
 
         return entry.State switch
         {
             PackEntryState.Live => at,
             PackEntryState.Dead => null,
-            _ => throw new BlobCorruptException(blob.Id, $"its state at byte {at} of {Path} is damaged"),
+            _ => throw new BlobCorruptException(blob.Id, $"the entry state at offset {at} of {Path} is invalid"),
         };
     }
 }

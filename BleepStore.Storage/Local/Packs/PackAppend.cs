@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>A blob on its way into a pack: all its bytes, read and checked, and who waits for them to be durable.</summary>
+/// <summary>A pending append of a buffered, verified blob. The task completes when the blob is durable.</summary>
 internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposable
 {
     private const int Waiting = 0;
@@ -22,14 +22,14 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
 
     public BlobId Id { get; }
 
-    /// <summary>Bytes of the blob's data.</summary>
+    /// <summary>The data length in bytes.</summary>
     public int Length { get; }
 
-    /// <summary>The whole entry; its header is still to be written, for its place is not known yet.</summary>
+    /// <summary>The buffer for the whole entry. The appender fills in the header once the offset is known.</summary>
     public Span<byte> Entry => _buffer.AsSpan(0, PackLayout.HeaderSize + (int)BlobLayout.StoredLength(Length));
 
-    /// <summary>Reads <paramref name="content"/> to its end and computes all checksums. To be disposed once the task has ended.</summary>
-    /// <exception cref="EndOfStreamException">The source has more or less than was announced.</exception>
+    /// <summary>Buffers <paramref name="content"/> and computes its checksums. Dispose the result after its task completes.</summary>
+    /// <exception cref="EndOfStreamException">The source length differs from the declared length.</exception>
     public static async ValueTask<PackAppend> ReadAsync(BlobId id, Stream content, int length, CancellationToken cancellationToken)
     {
         byte[] buffer = UploadBuffers.Pool.Rent(PackLayout.HeaderSize + (int)BlobLayout.StoredLength(length));
@@ -37,7 +37,7 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
         {
             int filled = 0;
             int read;
-            // A byte more, where the trailer will be, lets the source be read to its end or be found too long.
+            // Request one extra byte, using the trailer's space, to detect the end of the source or an overrun.
             while ((read = await content.ReadAsync(buffer.AsMemory(PackLayout.HeaderSize + filled, length + 1 - filled), cancellationToken)) > 0)
             {
                 filled += read;
@@ -65,10 +65,10 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
         }
     }
 
-    /// <summary>True when it is the appender's now; false when it was cancelled, and its bytes may be gone.</summary>
+    /// <summary>Claims the entry for writing. Returns false if it was canceled, in which case its buffer may have been released.</summary>
     public bool TryTake() => Interlocked.CompareExchange(ref _state, Taken, Waiting) == Waiting;
 
-    /// <summary>Ends the wait, unless the appender has it.</summary>
+    /// <summary>Cancels the append unless the appender has already claimed it.</summary>
     public void Cancel(CancellationToken cancellationToken)
     {
         if (Interlocked.CompareExchange(ref _state, Cancelled, Waiting) == Waiting)
@@ -80,5 +80,5 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
     public void Dispose() => UploadBuffers.Pool.Return(_buffer);
 
     private static EndOfStreamException WrongLength(BlobId id, int length, string qualifier, int announced) =>
-        new(string.Create(CultureInfo.InvariantCulture, $"The source of blob {id} has {qualifier}{length} bytes; {announced} were announced."));
+        new(string.Create(CultureInfo.InvariantCulture, $"The source of blob {id} has {qualifier}{length} bytes; expected {announced}."));
 }

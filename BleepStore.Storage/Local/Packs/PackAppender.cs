@@ -2,10 +2,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>
-/// The one thread that appends: takes whatever entries wait, writes them behind one another, makes all of them durable by one sync, and only
-/// then tells their writers.
-/// </summary>
+/// <summary>Appends to packs with group commit: a single thread writes all pending entries, syncs once and then acknowledges them.</summary>
 internal sealed class PackAppender : IAsyncDisposable
 {
     private readonly PackDirectory _directory;
@@ -15,7 +12,7 @@ internal sealed class PackAppender : IAsyncDisposable
     private readonly GroupWork<PackAppend> _work;
     private readonly List<(PackAppend Append, long Offset)> _written = [];
 
-    // An id is never used twice; this finds the caller that does it all the same, soon enough to matter.
+    // Detects a caller that reuses a blob id within the current pack.
     private readonly HashSet<BlobId> _ids = [];
     private uint _sequence;
     private Pack? _pack;
@@ -34,7 +31,7 @@ internal sealed class PackAppender : IAsyncDisposable
 
     private bool IsFull => _isFull || _tail >= _packSize;
 
-    /// <summary>Appends a blob, durable once the task ends well. Cancellation before it is taken leaves no trace, later it is ignored.</summary>
+    /// <summary>Durably appends a blob. Cancellation takes effect only until the write starts.</summary>
     public async Task<PackLocator> AppendAsync(PackAppend append, CancellationToken cancellationToken)
     {
         await using var registration = cancellationToken.UnsafeRegister(
@@ -60,20 +57,20 @@ internal sealed class PackAppender : IAsyncDisposable
                 Sync();
             }
         }
-#pragma warning disable CA1031 // Whatever it was belongs to those who wait.
+#pragma warning disable CA1031 // The exception is propagated to the waiting callers.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            // What of these is on the disk is not known, so nothing is appended to that pack any more.
+            // The on-disk state is unknown, so stop appending to this pack.
             _pack?.Abandon();
             _pack = null;
             _written.Clear();
-            // All who were not told anything yet: none may wait for ever, whatever it was and however far the group had come.
+            // Fail every incomplete append so that no caller waits forever.
             group.ForEach(append => append.TrySetException(exception));
         }
     }
 
-    /// <summary>Makes a pack where there is none; its number, of boot and count, was never used.</summary>
+    /// <summary>Creates a pack if none is active. The boot number and a counter make the pack number unique.</summary>
     private void OpenPack()
     {
         if (_pack is not null)
@@ -105,10 +102,10 @@ internal sealed class PackAppender : IAsyncDisposable
         _tail = PackLayout.FirstEntry;
     }
 
-    /// <summary>Writes entries until the pack is full; the answer is how far it came.</summary>
+    /// <summary>Writes entries until the pack is full. Returns the index of the first unprocessed entry.</summary>
     private int Write(List<PackAppend> group, int from)
     {
-        // How far failed writes may have come.
+        // The highest offset that a failed write may have reached.
         long reach = 0;
         int next = from;
         for (; next < group.Count && !IsFull; next++)
@@ -121,7 +118,7 @@ internal sealed class PackAppender : IAsyncDisposable
 
             if (!_ids.Add(append.Id))
             {
-                append.SetException(new IOException($"Blob {append.Id} exists."));
+                append.SetException(new IOException($"Blob {append.Id} already exists."));
                 continue;
             }
 
@@ -134,7 +131,7 @@ internal sealed class PackAppender : IAsyncDisposable
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
-                // The next entry is written over what there is of this one, or over a part of it.
+                // The next entry overwrites some or all of this partial write.
                 reach = Math.Max(reach, _tail + append.Entry.Length);
                 _ids.Remove(append.Id);
                 append.SetException(exception);
@@ -158,7 +155,7 @@ internal sealed class PackAppender : IAsyncDisposable
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // Then nothing may follow it.
+            // The partial write cannot be removed, so stop appending to this pack.
             _isFull = true;
         }
     }

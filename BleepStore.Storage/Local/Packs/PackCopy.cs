@@ -4,8 +4,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// What lives in a pack, copied entry by entry to a new file that then takes the pack's name. Until that moment the old file is in force and
-/// takes deletes; in that moment they are carried over. All calls block; one at a time.
+/// Compacts a pack by copying its live entries to a new file and renaming that over the original. Deletes continue on the original during the copy
+/// and are applied to the new file just before the rename. All calls block. Not thread-safe.
 /// </summary>
 internal sealed class PackCopy : IDisposable
 {
@@ -23,8 +23,8 @@ internal sealed class PackCopy : IDisposable
     private int _next;
     private bool _isInForce;
 
-    /// <summary>Begins a copy of what lives in a pack.</summary>
-    /// <param name="source">The pack as it is, whose header can be read. Not owned.</param>
+    /// <summary>Starts copying a pack's live entries.</summary>
+    /// <param name="source">The current pack file, which must have a valid header. The caller keeps ownership.</param>
     /// <param name="live">The entries to keep, in order.</param>
     public PackCopy(PackDirectory directory, Pack pack, PackFile source, PackEntry[] live)
     {
@@ -38,16 +38,14 @@ internal sealed class PackCopy : IDisposable
         _header = PackHeader.Make(pack.Number, isCompacted: true, length: 0);
     }
 
-    /// <summary>True when all is copied.</summary>
     public bool IsComplete => _next == _live.Length;
 
-    /// <summary>True when an entry was met that is not what was written, or cannot be read: then the pack stays as it is.</summary>
+    /// <summary>Whether a corrupt or unreadable entry was found. If so, the pack must be left unchanged.</summary>
     public bool HasDamage { get; private set; }
 
-    /// <summary>Bytes copied so far.</summary>
     public long CopiedBytes => _tail - PackLayout.FirstEntry;
 
-    /// <summary>Copies about a megabyte, each entry verified.</summary>
+    /// <summary>Verifies and copies about 1 MiB of entries.</summary>
     public void CopyStride()
     {
         long end = _tail + Stride;
@@ -57,7 +55,7 @@ internal sealed class PackCopy : IDisposable
         }
     }
 
-    /// <summary>Makes the copy durable and puts it in the pack's place.</summary>
+    /// <summary>Syncs the copy and replaces the pack with it.</summary>
     public void Publish()
     {
         var header = _header with { Length = _tail };
@@ -87,7 +85,7 @@ internal sealed class PackCopy : IDisposable
         }
     }
 
-    /// <summary>Removes a copy that did not come into force.</summary>
+    /// <summary>Deletes the copy unless it was published.</summary>
     public void Dispose()
     {
         if (!_isInForce)
@@ -110,7 +108,7 @@ internal sealed class PackCopy : IDisposable
                 return;
             }
 
-            // Unless it was deleted meanwhile, even while it was read.
+            // The entry is corrupt unless it was deleted concurrently, possibly during the read.
             HasDamage = !TryRead(bytes[..PackLayout.HeaderSize], entry.Offset) || StateOf(bytes, entry) != PackEntryState.Dead;
         }
         finally

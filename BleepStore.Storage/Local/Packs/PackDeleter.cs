@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Deletes blobs of one pack, as many as wait at once: marks each dead in place, gives its pages back, and makes all of it durable by one
-/// sync. Works on a full disk, for it only writes over what is there.
+/// Deletes a batch of blobs from one pack: marks each entry as deleted, punches holes for its pages, and syncs once. Works on a full disk because it
+/// only overwrites existing data.
 /// </summary>
 internal sealed class PackDeleter(Pack pack, PackDirectory directory)
 {
@@ -21,7 +21,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
                 }
             }
         }
-#pragma warning disable CA1031 // Whatever it was belongs to those who wait.
+#pragma warning disable CA1031 // The exception is propagated to the waiting callers.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
@@ -35,7 +35,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
     {
         if (file.Header is not { } header)
         {
-            throw new BlobCorruptException(group[0].Id, $"the header of {pack.Path} is damaged or of another pack");
+            throw new BlobCorruptException(group[0].Id, $"the header of {pack.Path} is corrupt or belongs to another pack");
         }
 
         var table = pack.TableOf(file);
@@ -65,7 +65,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         marked.ForEach(entry => table.MarkDead(entry.Index, entry.IsFreed));
         if (hasMended && !pack.IsActive)
         {
-            // Another look at the pack may find no damage any more.
+            // Rescan, because the repair may have removed the last corruption.
             directory.FileSystem.TryDelete(pack.TablePath);
             file.Table = null;
             table = pack.TableOf(file);
@@ -79,7 +79,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         pack.RemoveIfEmpty();
     }
 
-    /// <summary>Marks one entry dead; true when damage went by it.</summary>
+    /// <summary>Marks an entry as deleted. Returns true if this also repaired a corrupt header or state.</summary>
     private bool Mark(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
     {
         Span<byte> bytes = stackalloc byte[PackLayout.HeaderSize];
@@ -94,7 +94,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
             return false;
         }
 
-        // Also where it says so already: the mark of a process whose sync failed is to be seen, and may not be on the disk.
+        // Rewrite an existing mark too: if an earlier process failed to sync it, it may exist only in the page cache.
         writable.Write(PackEntryHeader.DeadState, at + PackEntryHeader.StateOffset);
 
         bool isFreed = directory.Free(writable, at, entry.Length);
@@ -107,8 +107,8 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
     }
 
     /// <summary>
-    /// A damaged header of a blob that nobody wants is replaced by that of a dead one, or it would keep the pack from ever being compacted.
-    /// The record says how far it reaches, and the table, where it knows the blob; the pages stay.
+    /// Replaces a deleted blob's corrupt header with a valid tombstone, so that it no longer blocks compaction. The length comes from the metadata
+    /// and is checked against the table. The pages are not freed.
     /// </summary>
     private static bool Mend(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
     {

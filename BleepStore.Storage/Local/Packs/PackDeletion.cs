@@ -1,6 +1,6 @@
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>A blob that somebody wants gone from a pack, and who waits for it.</summary>
+/// <summary>A pending deletion of a blob in a pack.</summary>
 internal sealed class PackDeletion(BlobId id, long length, long home) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public BlobId Id { get; } = id;

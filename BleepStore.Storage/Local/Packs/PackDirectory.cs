@@ -4,7 +4,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>All packs of a storage root, <c>{root}/packs/{number as 16 hex digits}.pack</c>, and which of them are open.</summary>
+/// <summary>Tracks a storage root's packs, <c>{root}/packs/{number as 16 hex digits}.pack</c>, and limits how many are open.</summary>
 internal sealed class PackDirectory : IDisposable
 {
     private const string PackExtension = ".pack";
@@ -32,7 +32,7 @@ internal sealed class PackDirectory : IDisposable
             }
         }
 
-        // Open from the start: a name must never be in force and not be made durable because there is no descriptor left.
+        // Open the directory now so that syncing a rename cannot fail for lack of file descriptors.
         _names = root.IsReadOnly ? null : FileSystem.OpenDirectory(root.Packs);
     }
 
@@ -42,21 +42,20 @@ internal sealed class PackDirectory : IDisposable
 
     public ICrashPoints CrashPoints { get; }
 
-    /// <summary>True when nothing may be written, not even what can be derived.</summary>
+    /// <summary>Whether all writes are disabled, including writes of rebuilt tables.</summary>
     public bool IsReadOnly => _root.IsReadOnly;
 
-    /// <summary>Directory for files that the next start may remove.</summary>
+    /// <summary>The directory for temporary files, which is cleared at startup.</summary>
     public string Temporary => _root.Temporary;
 
-    /// <summary>False where the file system keeps the room of a dead entry.</summary>
+    /// <summary>Whether the file system supports hole punching.</summary>
     public bool CanPunch => !_cannotPunch;
 
-    /// <summary>Bytes that could still be written.</summary>
     public long FreeBytes => FileSystem.FreeBytes(_root.Path);
 
     public Pack? Find(ulong number) => _packs.GetValueOrDefault(number);
 
-    /// <summary>All packs of the moment, the oldest first.</summary>
+    /// <summary>Returns a snapshot of all packs, oldest first.</summary>
     public Pack[] All() => [.. _packs.Values.OrderBy(static pack => pack.Number)];
 
     public string PathOf(ulong number) => Path.Join(_root.Packs, Name(number) + PackExtension);
@@ -76,7 +75,7 @@ internal sealed class PackDirectory : IDisposable
         }
     }
 
-    /// <summary>Counts a pack as open, and closes the one that nobody read for longest when there are too many.</summary>
+    /// <summary>Registers an open pack and closes the least recently used one if the limit is exceeded.</summary>
     public void Opened(Pack pack)
     {
         Pack? oldest = null;
@@ -97,7 +96,7 @@ internal sealed class PackDirectory : IDisposable
         oldest?.Rest();
     }
 
-    /// <summary>Gives back the pages of an entry that was marked dead; false where they stay taken.</summary>
+    /// <summary>Punches a hole for a deleted entry. Returns false if the space was not released.</summary>
     public bool Free(IStorageFile file, long offset, long length)
     {
         var (start, count) = PackLayout.Freeable(offset, length);
@@ -114,12 +113,12 @@ internal sealed class PackDirectory : IDisposable
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // The mark is what counts; compaction wins the room back.
+            // The entry is already marked as deleted. Compaction will reclaim the space.
             return false;
         }
     }
 
-    /// <summary>Makes all names of packs durable. Only where the root may be written.</summary>
+    /// <summary>Syncs the pack directory. Requires a writable root.</summary>
     public void SyncNames() => _names!.Sync();
 
     public void Dispose()

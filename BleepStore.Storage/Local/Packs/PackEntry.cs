@@ -1,6 +1,6 @@
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>What is remembered of one entry of a pack: 32 bytes, for a pack has thousands. Places are counted in sectors.</summary>
+/// <summary>The in-memory record of a pack entry. Offsets are stored in sectors to keep it at 32 bytes, since a pack has thousands.</summary>
 internal readonly record struct PackEntry(BlobId Id, uint HomeSector, uint Sector, uint Length, bool IsDead)
 {
     public PackEntry(BlobId id, long home, long offset, long length, bool isDead)
@@ -12,7 +12,7 @@ internal readonly record struct PackEntry(BlobId Id, uint HomeSector, uint Secto
 
     public long Offset => (long)Sector * PackLayout.Sector;
 
-    /// <summary>Bytes from this entry to the next.</summary>
+    /// <summary>The entry size in bytes, including padding.</summary>
     public long Size => PackLayout.EntryLength(Length);
 
     public long End => Offset + Size;

@@ -3,24 +3,22 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Whether the blob of an entry is there.</summary>
+/// <summary>The state of a pack entry.</summary>
 internal enum PackEntryState
 {
-    /// <summary>It is.</summary>
+    /// <summary>The blob exists.</summary>
     Live,
 
-    /// <summary>It was deleted.</summary>
+    /// <summary>The blob was deleted.</summary>
     Dead,
 
-    /// <summary>Nobody can say.</summary>
+    /// <summary>The state field is corrupt.</summary>
     Damaged,
 }
 
-/// <summary>What stands before each blob in a pack.</summary>
-/// <param name="Id">The blob.</param>
-/// <param name="Length">Bytes of its data.</param>
-/// <param name="Home">Offset it was first written at.</param>
-/// <param name="State">Whether it is there.</param>
+/// <summary>The header that precedes each blob in a pack.</summary>
+/// <param name="Length">The data length in bytes.</param>
+/// <param name="Home">The entry's original offset, before any compaction.</param>
 internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Home, PackEntryState State)
 {
     public const int StateOffset = 56;
@@ -35,12 +33,12 @@ internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Hom
     private const int ChecksumOffset = 48;
     private const int SecondZeroOffset = 52;
 
-    /// <summary>The state of a blob that was deleted.</summary>
+    /// <summary>The state field value that marks a deleted blob.</summary>
     public static ReadOnlySpan<byte> DeadState => "BleepDel"u8;
 
     private static ReadOnlySpan<byte> Magic => "BleepEnt"u8;
 
-    /// <summary>Reads what stands at an offset of a pack; false when it is no entry of that pack at that place.</summary>
+    /// <summary>Parses an entry header. Returns false unless it is valid for this pack and offset.</summary>
     public static bool TryParse(ReadOnlySpan<byte> bytes, UInt128 packId, long offset, out PackEntryHeader header)
     {
         header = default;
@@ -66,7 +64,7 @@ internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Hom
         return true;
     }
 
-    /// <summary>Writes the header for an offset of a pack.</summary>
+    /// <summary>Writes the header with a checksum bound to the pack and offset.</summary>
     public void Write(Span<byte> bytes, UInt128 packId, long offset)
     {
         bytes[..PackLayout.HeaderSize].Clear();

@@ -2,16 +2,13 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>
-/// An open pack, shared by its readers and closed when the last has left: compaction may put another file under the name, eviction may
-/// drop it, and readers go on with what they opened.
-/// </summary>
-/// <param name="file">The open file, owned.</param>
-/// <param name="header">Null when neither copy can be read.</param>
-/// <param name="table">Its entries, where they are known.</param>
+/// <summary>A reference-counted open pack file. Readers can keep using it after compaction replaces it or the cache evicts it.</summary>
+/// <param name="file">The open file, which this instance owns.</param>
+/// <param name="header">The pack header, or null if both copies are unreadable.</param>
+/// <param name="table">The entry table, if already loaded.</param>
 internal sealed class PackFile(IStorageFile file, PackHeader? header, PackTable? table = null) : IDisposable
 {
-    // The first lease is that of the pack which keeps the file open.
+    // The initial lease belongs to the Pack that opened the file.
     private int _leases = 1;
     private PackTable? _table = table;
 
@@ -25,7 +22,7 @@ internal sealed class PackFile(IStorageFile file, PackHeader? header, PackTable?
         set => Volatile.Write(ref _table, value);
     }
 
-    /// <summary>False when the last lease has ended already.</summary>
+    /// <summary>Adds a lease. Returns false if the file is already closed.</summary>
     public bool TryLease()
     {
         int leases = Volatile.Read(ref _leases);
@@ -43,7 +40,7 @@ internal sealed class PackFile(IStorageFile file, PackHeader? header, PackTable?
         return false;
     }
 
-    /// <summary>Ends one lease.</summary>
+    /// <summary>Releases one lease.</summary>
     public void Dispose()
     {
         if (Interlocked.Decrement(ref _leases) == 0)

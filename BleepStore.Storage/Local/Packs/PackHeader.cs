@@ -6,11 +6,11 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>What stands at the beginning of a pack: which it is, and the secret that its entries are known by.</summary>
-/// <param name="Id">Random, of this file alone.</param>
-/// <param name="Number">As in the file's name.</param>
-/// <param name="IsCompacted">True when entries are not at home.</param>
-/// <param name="Length">Bytes of a compacted pack, else 0.</param>
+/// <summary>The header at the start of a pack file.</summary>
+/// <param name="Id">A secret random id, unique to this file, that seeds the entry checksums.</param>
+/// <param name="Number">The pack number, which matches the file name.</param>
+/// <param name="IsCompacted">Whether entries may have moved from their original offsets.</param>
+/// <param name="Length">The file length of a compacted pack; otherwise 0.</param>
 internal readonly record struct PackHeader(UInt128 Id, ulong Number, bool IsCompacted, long Length)
 {
     private const ushort Version = 1;
@@ -32,8 +32,8 @@ internal readonly record struct PackHeader(UInt128 Id, ulong Number, bool IsComp
         return new PackHeader(BinaryPrimitives.ReadUInt128BigEndian(id), number, isCompacted, length);
     }
 
-    /// <summary>Reads either copy; null when both are damaged or of another pack.</summary>
-    /// <exception cref="IOException">Neither will do, and one could not be read.</exception>
+    /// <summary>Reads the first valid copy of the header. Returns null if both are corrupt or belong to another pack.</summary>
+    /// <exception cref="IOException">No valid copy was found and at least one read failed.</exception>
     public static PackHeader? Read(IStorageFile file, ulong number)
     {
         Span<byte> bytes = stackalloc byte[PackLayout.HeaderSize];

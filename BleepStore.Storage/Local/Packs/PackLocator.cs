@@ -2,13 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>
-/// Where a blob was put: the number of its pack and its home, the offset it was first written at. It names the blob for ever, also after the
-/// pack was compacted.
-/// </summary>
+/// <summary>Locates a blob by pack number and original offset. The locator remains valid after compaction.</summary>
 internal readonly record struct PackLocator(ulong Pack, long Home)
 {
-    /// <summary>Reads the text form, pack and home in hexadecimal with a point between; false when it is not exactly that.</summary>
+    /// <summary>Parses <c>{pack}.{offset}</c>, with both numbers in hexadecimal.</summary>
     public static bool TryParse(ReadOnlySpan<char> text, out PackLocator locator)
     {
         locator = default;

@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Makes the table of a pack from the pack itself: from entry to entry, and where one should be and is not, by looking at every sector, so
-/// that neither a damaged header nor a sector that the disk refuses to read hides anything behind it.
+/// Rebuilds a pack's table by walking its entries. After a corrupt header or unreadable sector, it scans sector by sector to find the remaining
+/// entries.
 /// </summary>
 internal sealed class PackScanner(IStorageFile file, PackHeader header)
 {
@@ -15,7 +15,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
     private byte[]? _probe;
     private bool _hasDamage;
 
-    /// <summary>False when the disk refused to read a part of the pack: another look may show more.</summary>
+    /// <summary>False if a read error occurred, in which case a later scan may find more entries.</summary>
     public bool IsAllRead { get; private set; } = true;
 
     public PackTable Scan()
@@ -45,7 +45,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
         return true;
     }
 
-    /// <summary>Takes the next entry behind bytes that are none; the answer is where it ends, or the pack.</summary>
+    /// <summary>Finds and adds the next valid entry. Returns its end offset, or the pack length if none is found.</summary>
     private long Probe(long from, long length)
     {
         _probe ??= new byte[ProbeSize];
@@ -66,7 +66,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
                     return _entries[^1].End;
                 }
 
-                // Sectors of a group that a loss of power kept from being written are zero and hold nothing.
+                // All-zero sectors are unsynced writes lost in a power failure, not corruption.
                 _hasDamage |= sector.ContainsAnyExcept((byte)0);
             }
         }
@@ -74,7 +74,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
         return length;
     }
 
-    /// <summary>One sector of a stretch that could not be read as a whole; nothing, and damage, where the disk refuses this one too.</summary>
+    /// <summary>Retries one sector after a larger read failed. On another failure, records corruption and returns an empty span.</summary>
     private Span<byte> ReadSector(Span<byte> sector, long offset)
     {
         bool isRead = TryRead(sector, offset, out int read);

@@ -4,10 +4,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>
-/// Keeps small blobs in packs: many in one file, so that one costs neither a file nor a sync of its own. Its bytes are described at
-/// <see cref="PackLayout"/>.
-/// </summary>
+/// <summary>Stores many small blobs in each pack file, which avoids a file and a sync per blob. <see cref="PackLayout"/> defines the format.</summary>
 internal sealed class PackStore : IAsyncDisposable
 {
     private readonly PackOptions _options;
@@ -26,7 +23,7 @@ internal sealed class PackStore : IAsyncDisposable
 
     public PackUpkeep Upkeep { get; }
 
-    /// <summary>Writes a blob of that announced length; null, with nothing read, when it is to have a file of its own.</summary>
+    /// <summary>Writes a blob to a pack. Returns null without reading the content if the blob needs a separate file.</summary>
     public async ValueTask<StoredBlob?> TryWriteAsync(BlobId id, Stream content, long? length, CancellationToken cancellationToken)
     {
         if (length is not long announced || announced > _options.Threshold || _options.Threshold == 0)
@@ -34,7 +31,7 @@ internal sealed class PackStore : IAsyncDisposable
             return null;
         }
 
-        // What the pool of buffers really gives.
+        // The buffer pool rounds sizes up to a power of two.
         long room = (long)BitOperations.RoundUpToPowerOf2((ulong)PackLayout.EntryLength(announced));
         if (Interlocked.Add(ref _buffered, room) > _options.MaximumBufferedBytes)
         {
@@ -54,21 +51,21 @@ internal sealed class PackStore : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens a range of a blob that has a locator; null when it is absent.</summary>
+    /// <summary>Opens a range of a packed blob, or returns null if the blob does not exist.</summary>
     public BlobReadStream? Open(StoredBlob blob, long offset, long length)
     {
         var locator = LocatorOf(blob);
         return Directory.Find(locator.Pack)?.OpenRead(blob, locator.Home, offset, length);
     }
 
-    /// <summary>Deletes a blob that has a locator, durable once the task ends well.</summary>
+    /// <summary>Durably deletes a packed blob.</summary>
     public Task DeleteAsync(StoredBlob blob)
     {
         var locator = LocatorOf(blob);
         return Directory.Find(locator.Pack)?.DeleteAsync(blob, locator.Home) ?? Task.CompletedTask;
     }
 
-    /// <summary>All blobs in packs whose header can be read: what a damaged or failing disk does not show keeps the rest from nobody.</summary>
+    /// <summary>Lists all live packed blobs, skipping unreadable packs.</summary>
     public async IAsyncEnumerable<StoredBlob> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         foreach (var pack in Directory.All())
@@ -97,7 +94,7 @@ internal sealed class PackStore : IAsyncDisposable
     private static PackLocator LocatorOf(StoredBlob blob) =>
         PackLocator.TryParse(blob.Locator, out var locator)
             ? locator
-            : throw new BlobCorruptException(blob.Id, $"{blob.Locator} is not the place of a blob");
+            : throw new BlobCorruptException(blob.Id, $"{blob.Locator} is not a valid pack locator");
 
     private sealed class Listing(Pack pack)
     {
@@ -111,7 +108,7 @@ internal sealed class PackStore : IAsyncDisposable
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
-                // Whoever reads one of its blobs is told.
+                // The error is reported when one of the pack's blobs is read.
             }
         }
     }

@@ -1,10 +1,10 @@
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// The entries of one pack in memory, in the order of their homes, which is that of their places too. Known while the pack is written; read
-/// from its table file or from the pack itself later. Thread safe.
+/// The thread-safe in-memory index of a pack. Entries are sorted by original offset, which is also their order in the file. The index is built during
+/// appends, loaded from the table file, or rebuilt by scanning the pack.
 /// </summary>
-/// <param name="hasDamage">True when the pack has bytes that are no entry, or entries of which nobody can say whether they live.</param>
+/// <param name="hasDamage">Whether the pack contains unrecognized data or entries with a corrupt state.</param>
 internal sealed class PackTable(bool hasDamage = false)
 {
     private readonly Lock _lock = new();
@@ -14,7 +14,7 @@ internal sealed class PackTable(bool hasDamage = false)
     private long _deadBytes;
     private long _deadFreed;
 
-    /// <summary>Such a pack is left as it is: what cannot be read may be all that is left of somebody's blob.</summary>
+    /// <summary>Whether the pack is corrupt. Such a pack is never compacted or deleted, because it may hold the only copy of a blob.</summary>
     public bool HasDamage { get; } = hasDamage;
 
     public int Count
@@ -53,7 +53,7 @@ internal sealed class PackTable(bool hasDamage = false)
         }
     }
 
-    /// <summary>The entry with that home and its place in the order; null when there is none.</summary>
+    /// <summary>Finds an entry and its index by original offset.</summary>
     public (int Index, PackEntry Entry)? Find(long home)
     {
         lock (_lock)
@@ -76,7 +76,7 @@ internal sealed class PackTable(bool hasDamage = false)
         }
     }
 
-    /// <summary>True when an entry has bytes between the two offsets.</summary>
+    /// <summary>Returns whether any entry overlaps the range.</summary>
     public bool Overlaps(long start, long end)
     {
         lock (_lock)
@@ -85,7 +85,7 @@ internal sealed class PackTable(bool hasDamage = false)
         }
     }
 
-    /// <summary>Counts an entry as dead; until a restart it is known whether its pages were given back.</summary>
+    /// <summary>Marks an entry as deleted. Whether its pages were freed is tracked only in memory.</summary>
     public void MarkDead(int index, bool isFreed)
     {
         lock (_lock)
@@ -107,8 +107,8 @@ internal sealed class PackTable(bool hasDamage = false)
         }
     }
 
-    /// <summary>What the pack holds and what it costs.</summary>
-    /// <param name="canPunch">False where the room of dead entries stays taken as a whole.</param>
+    /// <summary>Computes the pack's space usage.</summary>
+    /// <param name="canPunch">False to count deleted entries as entirely wasted.</param>
     public PackUsage Measure(bool canPunch)
     {
         lock (_lock)
@@ -126,13 +126,13 @@ internal sealed class PackTable(bool hasDamage = false)
     }
 }
 
-/// <summary>What a pack holds and what it costs.</summary>
-/// <param name="Live">Blobs that are there.</param>
-/// <param name="LiveBytes">Bytes of their entries.</param>
-/// <param name="WastedBytes">Bytes of dead entries that are still taken.</param>
+/// <summary>The space usage of a pack.</summary>
+/// <param name="Live">The number of live blobs.</param>
+/// <param name="LiveBytes">The total size of live entries.</param>
+/// <param name="WastedBytes">The space that deleted entries still occupy.</param>
 /// <param name="HasDamage">See <see cref="PackTable.HasDamage"/>.</param>
 internal sealed record PackUsage(int Live, long LiveBytes, long WastedBytes, bool HasDamage)
 {
-    /// <summary>True when more than half of what it takes is for nothing, and rewriting it loses nothing that is not understood.</summary>
+    /// <summary>True if the pack is intact and more than half of its space is wasted.</summary>
     public bool IsWorthCompacting => !HasDamage && WastedBytes > LiveBytes;
 }

@@ -5,8 +5,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// The table of a pack that grows no more, in a file beside it, so that listing, accounting and finding what was moved read one small file.
-/// It is derived: a missing or damaged one is made anew from the pack, and so it is not synced when it is made.
+/// Persists a sealed pack's table, so that listing, accounting and locating moved entries need only one small read. The file is not synced on
+/// creation because it can be rebuilt from the pack.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -14,16 +14,16 @@ namespace BleepStore.Storage.Local.Packs;
 ///             0  magic         "BleepIdx"
 ///             8  version       u16, 1
 ///            10  header size   u16, 64
-///            12  flags         u32, 1 where the pack has damage
-///            16  pack id       16 bytes, so that the table of a file that is no more is not taken for this one's
+///            12  flags         u32, 1 if the pack is corrupt
+///            16  pack id       16 bytes, to detect a stale table after compaction
 ///            32  count         u32, entries
 ///            36  zero          24 bytes
-///            60  checksum      of the 60 bytes before and all entries
-/// entries   32 bytes each: blob id (16), home, place (u32 each, in sectors), length (u32), zero (u32)
+///            60  checksum      of the preceding 60 bytes and all entries
+/// entries   32 bytes each: blob id (16), original and current offset (u32 each, in sectors), length (u32), zero (u32)
 /// states    1 byte each, not in the checksum: 0 for a live blob, 1 for a dead one
 /// </code>
-/// A state is written after the pack's own is durable, and durable before the delete is told of: who is dead here is dead there, and who is
-/// alive here and dead there is about to be deleted once more. So a loss of power leaves no dead blob that is listed for ever.
+/// A deletion is synced to the pack, then to this file, and only then acknowledged. If a power loss leaves an entry deleted in the pack but
+/// live here, the unacknowledged deletion is retried, so the blob does not stay listed forever.
 /// </remarks>
 internal static class PackTableFile
 {
@@ -40,7 +40,7 @@ internal static class PackTableFile
 
     private static ReadOnlySpan<byte> Magic => "BleepIdx"u8;
 
-    /// <summary>Writes the table; where there is no room or the disk refuses, there is none.</summary>
+    /// <summary>Writes the table file. I/O errors are ignored.</summary>
     public static void Save(IFileSystem fileSystem, string path, UInt128 packId, PackTable table)
     {
         var entries = table.ToArray();
@@ -66,12 +66,12 @@ internal static class PackTableFile
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // If it stays it fails its checksum.
+            // If the partial file cannot be deleted, it fails validation when loaded.
             fileSystem.TryDelete(path);
         }
     }
 
-    /// <summary>Reads the table; null when there is none of that pack that can be trusted.</summary>
+    /// <summary>Reads the table. Returns null if the file is missing, corrupt or belongs to another pack.</summary>
     public static PackTable? Load(IFileSystem fileSystem, string path, UInt128 packId)
     {
         try
@@ -84,7 +84,7 @@ internal static class PackTableFile
         }
     }
 
-    /// <summary>Notes that entries, given by their place in the order, are dead; durable on return.</summary>
+    /// <summary>Durably marks the entries at the given indexes as deleted.</summary>
     public static void MarkDead(IFileSystem fileSystem, string path, int count, List<int> indexes)
     {
         try
@@ -104,7 +104,7 @@ internal static class PackTableFile
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // If it stays it lists dead blobs, of which the pack itself knows better.
+            // If the stale file cannot be deleted, it lists deleted blobs. The pack remains authoritative.
             fileSystem.TryDelete(path);
         }
     }

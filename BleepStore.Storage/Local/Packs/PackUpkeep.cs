@@ -1,8 +1,7 @@
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Looks after packs beside the requests, paced: learns what packs of earlier boots hold, removes those that hold nothing, and compacts those
-/// of which more is wasted than alive.
+/// A rate-limited background task that measures packs from earlier boots, deletes empty packs and compacts those that are more than half wasted.
 /// </summary>
 internal sealed class PackUpkeep : IAsyncDisposable
 {
@@ -26,7 +25,7 @@ internal sealed class PackUpkeep : IAsyncDisposable
     /// <summary>Packs compacted so far.</summary>
     public long Compactions => Volatile.Read(ref _compactions);
 
-    /// <summary>Looks at every pack once.</summary>
+    /// <summary>Runs one pass over all packs.</summary>
     public async Task PassAsync(CancellationToken cancellationToken)
     {
         foreach (var pack in _directory.All())
@@ -37,11 +36,11 @@ internal sealed class PackUpkeep : IAsyncDisposable
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
-                // The pack stays as it is until the next pass; the others get their turn.
+                // Continue with the other packs and retry this one on the next pass.
             }
             catch (Exception exception) when (exception is not OperationCanceledException)
             {
-                // A defect, which would meet the same pack again and leave those behind it untended.
+                // An unexpected error would recur and block the remaining packs, so skip this pack from now on.
                 pack.IsHeldBack = true;
                 throw;
             }
@@ -77,7 +76,7 @@ internal sealed class PackUpkeep : IAsyncDisposable
         {
             await PassAsync(cancellationToken);
         }
-#pragma warning disable CA1031 // One pack is left as it is for it; without upkeep the room of all would be lost.
+#pragma warning disable CA1031 // The failing pack is now skipped; compaction must continue for the rest.
         catch (Exception exception) when (exception is not OperationCanceledException)
 #pragma warning restore CA1031
         {
@@ -110,7 +109,7 @@ internal sealed class PackUpkeep : IAsyncDisposable
     private async Task CompactAsync(Pack pack, CancellationToken cancellationToken)
     {
         using var source = pack.Lease();
-        // What lives is at least what is copied, and both files exist for a moment.
+        // Both files exist until the rename, and the copy needs up to LiveBytes of space.
         if (source?.Header is null || _directory.FreeBytes - pack.Usage!.LiveBytes < _options.UpkeepFreeBytes)
         {
             return;

@@ -2,15 +2,15 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>A blob within a pack, shown as the file of its own that it otherwise would have.</summary>
+/// <summary>Exposes a packed blob as a read-only standalone blob file.</summary>
 internal sealed class PackedBlobFile : IStorageFile
 {
     private readonly PackFile _pack;
     private readonly long _start;
     private bool _disposed;
 
-    /// <summary>Shows the blob of the entry at <paramref name="entry"/>.</summary>
-    /// <param name="pack">Leased by the caller; this takes a lease of its own.</param>
+    /// <summary>Wraps the entry at offset <paramref name="entry"/>.</summary>
+    /// <param name="pack">A pack file leased by the caller. This instance takes an additional lease.</param>
     public PackedBlobFile(PackFile pack, long entry, long blobLength)
     {
         _pack = pack;
