@@ -72,7 +72,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         SetEndpoints(clients, _servers[1].S3Url, _servers[2].S3Url, _servers[1].S3Url);
         (await RunAsync("remove", "n0")).ShouldContain("removed");
         (await first.WaitForExitAsync(Patience.Limit, Token)).ShouldNotBe(0);
-        first.Log.Tail(3).ShouldContain("taken out of its cluster");
+        first.Log.Tail(3).ShouldContain("removed from the cluster");
         await crowd.WaitForAsync(20);
         await crowd.EndAsync();
         await crowd.VerifyAsync(Token);

@@ -62,7 +62,7 @@ public sealed class ListedMembershipTests : IAsyncLifetime
         await first.RemoveAsync(member, Token);
         _ended.ShouldBeEmpty();
         await second.FindAsync(Token);
-        _ended.ShouldHaveSingleItem().ShouldContain("taken out of its cluster");
+        _ended.ShouldHaveSingleItem().ShouldContain("removed from the cluster");
         (await RefusalAsync(Peers[1], [])).ShouldContain("cluster add");
         _ended.Count.ShouldBe(2);
     }
@@ -79,7 +79,7 @@ public sealed class ListedMembershipTests : IAsyncLifetime
         (member.Peer, member.HasServed, member.IsLearning).ShouldBe((Peers[2], true, true));
 
         await machines[2].FindAsync(Token);
-        _ended.ShouldHaveSingleItem().ShouldContain("taken out of its cluster");
+        _ended.ShouldHaveSingleItem().ShouldContain("removed from the cluster");
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class ListedMembershipTests : IAsyncLifetime
     [Fact]
     public async Task An_etcd_that_lost_the_cluster_is_not_believed()
     {
-        (await RefusalAsync(Peers[0], Peers[..3], hasBlobs: true)).ShouldContain("bring etcd back from a backup");
+        (await RefusalAsync(Peers[0], Peers[..3], hasBlobs: true)).ShouldContain("Restore etcd from a backup");
         (await CountAsync("bleepstore-cluster/")).ShouldBe(0);
         (await JoinAsync(Peers[0], [Peers[0]])).ShouldNotBeNull();
     }

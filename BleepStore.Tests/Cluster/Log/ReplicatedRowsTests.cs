@@ -60,7 +60,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
         var alone = _machines.Start(1);
         var error = await Should.ThrowAsync<RowStoreException>(async () => await alone.ReadAsync([Key("a")], withCompanions: false, Cancellation));
         error.Fault.ShouldBe(RowStoreFault.Unavailable);
-        await Patience.UntilAsync(() => _machines.Said.Exists(line => line.Contains("start the others", StringComparison.Ordinal)));
+        await Patience.UntilAsync(() => _machines.Said.Exists(line => line.Contains("Start the other nodes", StringComparison.Ordinal)));
 
         _machines.Start(0);
         (await ReadAsync(alone, "a")).ShouldBe("2");
@@ -106,7 +106,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
 
         var again = _machines.Start(0);
         await Should.ThrowAsync<RowStoreException>(async () => await again.ReadAsync([Key("4")], withCompanions: false, Cancellation));
-        await Patience.UntilAsync(() => _machines.Said.Exists(line => line.Contains("brought back from a backup", StringComparison.Ordinal)));
+        await Patience.UntilAsync(() => _machines.Said.Exists(line => line.Contains("restored from a backup", StringComparison.Ordinal)));
         Directory.GetFiles(_machines.FolderOf(0), "*.db").ShouldHaveSingleItem();
     }
 
