@@ -12,22 +12,22 @@ using Commands = BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.AccessLogs;
 
-/// <summary>How often the access logs of buckets are delivered.</summary>
-/// <param name="Interval">Longest time that a line waits.</param>
+/// <summary>Settings for bucket access log delivery.</summary>
+/// <param name="Interval">The maximum time that a log line is buffered.</param>
 internal sealed record AccessLogSettings(TimeSpan Interval)
 {
     public static readonly AccessLogSettings Default = new(TimeSpan.FromMinutes(5));
 }
 
 /// <summary>
-/// Writes the lines that came together as objects into their target buckets, at intervals, when much has come together, and when the server stops. Lines
-/// that wait die with the process: S3 promises no more.
+/// Writes buffered access logs to their target buckets periodically, when the buffer fills, and on shutdown. As in S3, delivery is best effort: a
+/// crash loses buffered lines.
 /// </summary>
 internal sealed partial class AccessLogDelivery(
     IMetadataStore metadata, BlobWriter blobs, EncryptionRules encryptions, AccessLogBuffer buffer, AccessLogRights rights, AccessLogSettings settings,
     EventIntents events, TimeProvider time, ILogger<AccessLogDelivery> logger) : BackgroundService
 {
-    /// <summary>Delivers all lines that wait; the answer is how many objects that came to.</summary>
+    /// <summary>Flushes the buffer and returns the number of log objects written.</summary>
     public async ValueTask<int> DeliverAsync(CancellationToken cancellationToken)
     {
         var delivered = 0;
@@ -71,7 +71,7 @@ internal sealed partial class AccessLogDelivery(
                 return;
             }
 
-            // What was taken out of the buffer is written to its end: a stop waits for it, and delivers the rest.
+            // Do not cancel: lines already taken from the buffer would be lost. StopAsync waits, then flushes the rest.
             await DeliverAsync(CancellationToken.None);
         }
     }
@@ -135,16 +135,16 @@ internal sealed partial class AccessLogDelivery(
 
     private static partial class Log
     {
-        [LoggerMessage(1251, LogLevel.Warning, "{Count} lines of access logs were dropped: more came than could be delivered")]
+        [LoggerMessage(1251, LogLevel.Warning, "Access log buffer full; dropped {Count} lines")]
         public static partial void Dropped(ILogger logger, long count);
 
-        [LoggerMessage(1252, LogLevel.Error, "The access log of {Bucket} could not be delivered to {Target}; its lines are lost")]
+        [LoggerMessage(1252, LogLevel.Error, "Failed to deliver the access log for {Bucket} to {Target}; the lines were discarded")]
         public static partial void Failed(ILogger logger, string bucket, string? target, Exception exception);
 
-        [LoggerMessage(1253, LogLevel.Warning, "The access log of {Bucket} has no target any more: {Target} is absent or another account's")]
+        [LoggerMessage(1253, LogLevel.Warning, "Discarded the access log for {Bucket}: target bucket {Target} does not exist or belongs to another account")]
         public static partial void NoTarget(ILogger logger, string bucket, string? target);
 
-        [LoggerMessage(1254, LogLevel.Warning, "The access log of {Bucket} is not delivered: the policy of {Target} denies s3:PutObject to logging.s3.amazonaws.com; its lines are lost")]
+        [LoggerMessage(1254, LogLevel.Warning, "Discarded the access log for {Bucket}: the policy of {Target} denies s3:PutObject to logging.s3.amazonaws.com")]
         public static partial void Denied(ILogger logger, string bucket, string target);
     }
 }

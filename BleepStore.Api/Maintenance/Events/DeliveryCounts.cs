@@ -3,7 +3,7 @@ using BleepStore.Events.Dispatch;
 
 namespace BleepStore.Api.Maintenance.Events;
 
-/// <summary>How delivery to one target went in this process.</summary>
+/// <summary>Delivery statistics for one target since startup.</summary>
 internal sealed class TargetCounts
 {
     private long _delivered;
@@ -14,10 +14,10 @@ internal sealed class TargetCounts
 
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>Time from all delivered events to their acknowledgement, summed.</summary>
+    /// <summary>The total time from creation to acknowledgment across all delivered events.</summary>
     public TimeSpan Latency => new(Interlocked.Read(ref _latencyTicks));
 
-    /// <summary>Why nothing is taken at present; null while events flow.</summary>
+    /// <summary>The reason delivery is paused, or null if it is running.</summary>
     public string? Fault { get; set; }
 
     public void Add(TimeSpan latency)
@@ -29,12 +29,12 @@ internal sealed class TargetCounts
     public void AddRefusal() => Interlocked.Increment(ref _refused);
 }
 
-/// <summary>Counts and logs how events are delivered. Thread safe.</summary>
+/// <summary>Counts and logs event delivery results. Thread-safe.</summary>
 internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : IDispatchObserver
 {
     private readonly ConcurrentDictionary<string, TargetCounts> _targets = new(StringComparer.Ordinal);
 
-    /// <summary>Counts of every target that something was sent to.</summary>
+    /// <summary>Statistics for every target with at least one delivery attempt.</summary>
     public IEnumerable<KeyValuePair<string, TargetCounts>> Targets => _targets;
 
     public void Delivered(string target, TimeSpan sinceItHappened) => Of(target).Add(sinceItHappened);
@@ -72,22 +72,22 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
 
     private static partial class Log
     {
-        [LoggerMessage(1501, LogLevel.Warning, "Event {EventId} was refused by {Target} and is tried again: {Reason}")]
+        [LoggerMessage(1501, LogLevel.Warning, "Event {EventId} was rejected by {Target} and will be retried: {Reason}")]
         public static partial void Refused(ILogger logger, string eventId, string target, string reason);
 
-        [LoggerMessage(1502, LogLevel.Error, "Event {EventId} was refused by {Target} and is a dead letter: {Reason}")]
+        [LoggerMessage(1502, LogLevel.Error, "Event {EventId} was rejected by {Target} and moved to the dead-letter queue: {Reason}")]
         public static partial void GivenUp(ILogger logger, string eventId, string target, string reason);
 
-        [LoggerMessage(1503, LogLevel.Warning, "{Target} takes no events, which wait until it does: {Reason}")]
+        [LoggerMessage(1503, LogLevel.Warning, "Paused event delivery to {Target}; events are queued until it recovers: {Reason}")]
         public static partial void Paused(ILogger logger, string target, string reason);
 
-        [LoggerMessage(1504, LogLevel.Information, "{Target} takes events again")]
+        [LoggerMessage(1504, LogLevel.Information, "Resumed event delivery to {Target}")]
         public static partial void Resumed(ILogger logger, string target);
 
-        [LoggerMessage(1505, LogLevel.Warning, "More events waited than may: the {Count} oldest were taken out")]
+        [LoggerMessage(1505, LogLevel.Warning, "Event queue full; evicted the {Count} oldest events")]
         public static partial void Displaced(ILogger logger, int count);
 
-        [LoggerMessage(1506, LogLevel.Error, "Delivery of events to {Target} failed and goes on")]
+        [LoggerMessage(1506, LogLevel.Error, "Event delivery to {Target} failed; retrying")]
         public static partial void Failed(ILogger logger, string target, Exception exception);
     }
 }

@@ -9,22 +9,22 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Events;
 
-/// <summary>Where events go and how.</summary>
-/// <param name="Targets">Names of the targets, and what makes the sink of each.</param>
-/// <param name="All">The target that is told of everything; null for none.</param>
-/// <param name="Dispatch">How they are delivered.</param>
+/// <summary>Event targets and delivery settings.</summary>
+/// <param name="Targets">The name and sink factory of each target.</param>
+/// <param name="All">The target that receives all events, if any.</param>
+/// <param name="Dispatch">Retry and queue limits.</param>
 internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEventSink> Create)> Targets, string? All, DispatchSettings Dispatch)
 {
-    /// <summary>When a client hears that its object is stored.</summary>
+    /// <summary>Determines when a write is acknowledged to the client.</summary>
     public WriteMode Consistency { get; init; }
 
-    /// <summary>True where the store's own events are CloudEvents.</summary>
+    /// <summary>Whether native events use the CloudEvents format.</summary>
     public bool UsesCloudEvents { get; init; }
 
     public static readonly DeliverySettings None = new([], All: null, new DispatchSettings());
 }
 
-/// <summary>Delivers the events of the outbox beside the requests. Where there is nobody to tell and nothing waits, nothing of it runs.</summary>
+/// <summary>Delivers outbox events in the background. Stays idle if there are no targets, subscribers or pending events.</summary>
 internal sealed class EventDelivery : BackgroundService
 {
     private readonly DeliverySettings _settings;
@@ -46,19 +46,18 @@ internal sealed class EventDelivery : BackgroundService
         _context = new DispatchContext(metadata, formatter, settings.Dispatch, counts, time);
     }
 
-    /// <summary>True while no change may happen that has to be told.</summary>
+    /// <summary>True while the outbox is full and writes that generate events must be rejected.</summary>
     public bool IsFull => _dispatcher?.IsFull ?? false;
 
-    /// <summary>How much waits, as counted last.</summary>
+    /// <summary>The most recent outbox counts.</summary>
     public OutboxCounters Waiting => _dispatcher?.Waiting ?? default;
 
-    /// <summary>True where events go anywhere.</summary>
     public bool HasTargets => !_settings.Targets.IsEmpty;
 
-    /// <summary>Why one of the targets takes nothing at present; null while all do.</summary>
+    /// <summary>Describes the first paused target, or returns null if none is paused.</summary>
     public string? FindFault() => _counts.Targets.Select(target => target.Value.Fault is { } fault ? $"{target.Key}: {fault}" : null).FirstOrDefault(fault => fault is not null);
 
-    /// <summary>Targets that are told of everything at the moment.</summary>
+    /// <summary>The targets that currently receive all events.</summary>
     public ImmutableArray<string> ToldOfAll => (_settings.All, _live.IsWatched) switch
     {
         (null, false) => [],
@@ -67,10 +66,10 @@ internal sealed class EventDelivery : BackgroundService
         ({ } all, true) => [all, LiveEvents.Name],
     };
 
-    /// <summary>There are new events.</summary>
+    /// <summary>Signals that new events are available.</summary>
     public void Wake() => _dispatcher?.Wake();
 
-    /// <summary>Events came back into the outbox.</summary>
+    /// <summary>Rescans the outbox after events have been requeued.</summary>
     public void Rewind() => _dispatcher?.Rewind();
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

@@ -3,25 +3,24 @@ using System.Threading.Channels;
 
 namespace BleepStore.Api.Maintenance.Events;
 
-/// <summary>Shows events to whoever watches at the moment, and keeps none: a target like others, that nobody has to configure.</summary>
+/// <summary>A built-in target that streams events to connected subscribers without retaining them.</summary>
 internal sealed class LiveEvents : IEventSink
 {
-    /// <summary>Its name among the targets.</summary>
     public const string Name = "live";
 
-    // Whoever reads slower than this misses the oldest ones.
+    // A subscriber that falls further behind loses the oldest events.
     private const int MostUnread = 10_000;
 
     private readonly TaskCompletionSource _watched = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ImmutableArray<Channel<ReadOnlyMemory<byte>>> _watchers = [];
 
-    /// <summary>True while somebody watches.</summary>
+    /// <summary>True while there is at least one subscriber.</summary>
     public bool IsWatched => !_watchers.IsEmpty;
 
-    /// <summary>Ends when somebody watches for the first time.</summary>
+    /// <summary>Completes when the first subscriber connects.</summary>
     public Task Watched => _watched.Task;
 
-    /// <summary>Each event as its JSON document, from now on.</summary>
+    /// <summary>Streams new events as JSON documents.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> WatchAsync([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var channel = Channel.CreateBounded<ReadOnlyMemory<byte>>(new BoundedChannelOptions(MostUnread) { FullMode = BoundedChannelFullMode.DropOldest });

@@ -5,10 +5,10 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Checks and findings as JSON: the admin API and <c>--json</c> show the same.</summary>
+/// <summary>The JSON format of checks and findings, shared by the admin API and <c>--json</c>.</summary>
 internal static class CheckJson
 {
-    // Lines are read by programs: no name of an object can break one, and what does not apply is left out.
+    // Escaping keeps each record on one line regardless of the object key.
     private static readonly JsonSerializerOptions OneLine = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -17,17 +17,14 @@ internal static class CheckJson
         TypeInfoResolver = CheckLineJson.Default,
     };
 
-    /// <summary>A line for one finding.</summary>
     public static string Line(Finding finding) => Write(FindingView.Of(finding));
 
-    /// <summary>A line for how far a check has come.</summary>
     public static string ProgressLine(CheckRun run)
     {
         var tally = run.Tally();
         return Write(new ProgressView("progress", run.Name, run.Phase, run.Share, tally.Records, tally.BytesRead, tally.Damaged, tally.Orphans));
     }
 
-    /// <summary>The last line of a check.</summary>
     public static string SummaryLine(CheckRun run)
     {
         var tally = run.Tally();
@@ -46,10 +43,9 @@ internal static class CheckJson
             tally.Skipped));
     }
 
-    /// <summary>A line that names a snapshot.</summary>
     public static string SnapshotLine(string name, string target) => Write(new SnapshotView("snapshot", name, target));
 
-    /// <summary>What a server says of a check, as <see cref="View"/> writes it: the numbers are taken over, and findings after the first ones are reported.</summary>
+    /// <summary>Updates a local run from a server's <see cref="View"/> response and reports any new findings.</summary>
     public static void Follow(CheckRun run, JsonElement view, ref int reported)
     {
         foreach (var finding in view.GetProperty("findings").EnumerateArray().Skip(reported))
@@ -71,7 +67,7 @@ internal static class CheckJson
         }
     }
 
-    /// <summary>State, numbers and the first findings of a check.</summary>
+    /// <summary>Returns a check's state, totals and retained findings.</summary>
     public static CheckView View(CheckRun run)
     {
         var tally = run.Tally();
@@ -103,7 +99,7 @@ internal static class CheckJson
         _ => "failed",
     };
 
-    /// <summary>A finding as JSON names its members.</summary>
+    /// <summary>The JSON form of a finding.</summary>
     internal sealed record FindingView(
         string Type,
         string Kind,
@@ -175,7 +171,7 @@ internal static class CheckJson
         FindingView[] Findings);
 }
 
-/// <summary>What <see cref="CheckJson"/> writes as lines.</summary>
+/// <summary>Source-generated JSON metadata for <see cref="CheckJson"/>.</summary>
 [JsonSerializable(typeof(CheckJson.FindingView))]
 [JsonSerializable(typeof(CheckJson.ProgressView))]
 [JsonSerializable(typeof(CheckJson.SummaryView))]

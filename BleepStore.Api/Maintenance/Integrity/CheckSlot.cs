@@ -1,10 +1,9 @@
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Holds the one check of a kind that a server runs at a time, and the last one. Thread safe.</summary>
+/// <summary>Runs at most one check at a time and retains the latest result. Thread-safe.</summary>
 /// <param name="name"><c>scrub</c> or <c>fsck</c>.</param>
-/// <param name="found">Told of every finding.</param>
-/// <param name="ended">Told of every end.</param>
-/// <param name="time">The clock.</param>
+/// <param name="found">Invoked for each finding.</param>
+/// <param name="ended">Invoked when a check ends.</param>
 internal sealed class CheckSlot(string name, Action<Finding> found, Action<CheckRun> ended, TimeProvider time)
 {
     private readonly Lock _lock = new();
@@ -26,7 +25,7 @@ internal sealed class CheckSlot(string name, Action<Finding> found, Action<Check
         }
     }
 
-    /// <summary>Starts a check on a thread of its own; null when one is running.</summary>
+    /// <summary>Starts a check on a dedicated thread. Returns null if one is already running.</summary>
     public CheckRun? TryStart(Func<CheckRun, CancellationToken, Task> check)
     {
         lock (_lock)
@@ -37,11 +36,11 @@ internal sealed class CheckSlot(string name, Action<Finding> found, Action<Check
             }
 
             var run = new CheckRun(name, time.GetUtcNow(), found);
-#pragma warning disable CA2000 // It has no timer: disposed it could not be cancelled by whoever is just about to.
+#pragma warning disable CA2000 // The source has no timer, and disposing it would race with StopAsync.
             var stop = new CancellationTokenSource();
 #pragma warning restore CA2000
             (_stop, Run) = (stop, run);
-            // Checks read files synchronously, for hours.
+            // Checks perform synchronous I/O and can run for hours.
             _ended = Task.Factory.StartNew(
                 () => RunAsync(run, check, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
             return run;
@@ -89,7 +88,6 @@ internal sealed class CheckSlot(string name, Action<Finding> found, Action<Check
     {
         lock (_lock)
         {
-            // What has ended cannot be stopped any more, and the next one may begin.
             _stop = null;
             run.End(state, time.GetUtcNow(), failure);
         }

@@ -4,36 +4,36 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>What a record says that its bytes come to: noticed is even a sound blob in the wrong place.</summary>
-/// <param name="ETag">The MD5 as hex; anything else is no digest and not compared.</param>
+/// <summary>The digests recorded in the metadata. They detect a blob that is intact but has the wrong content.</summary>
+/// <param name="ETag">The hex MD5. Values in other formats are not compared.</param>
 /// <param name="Checksum">The stored checksum; null for none.</param>
 internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
 {
     private const int Md5HexLength = 32;
 
-    /// <summary>The algorithm to run beside MD5; any where no checksum is stored.</summary>
+    /// <summary>The algorithm to compute along with MD5. Arbitrary if no checksum is stored.</summary>
     public ChecksumAlgorithm Algorithm => Checksum is null ? ChecksumAlgorithm.Crc32 : (ChecksumAlgorithm)Checksum.Algorithm;
 
-    /// <summary>Those of an object whose bytes are one segment; null for all others, whose digests cover more than one.</summary>
+    /// <summary>Returns the digests of a single-segment object, or null for other objects.</summary>
     public static ContentDigests? Of(ObjectRecord record)
         => record is { UploadId: null, Segments.Length: 1 } ? new ContentDigests(Md5Of(record.ETag, record.Encryption), record.Checksum) : null;
 
-    /// <summary>Those of a part whose bytes are one segment; null for all others.</summary>
+    /// <summary>Returns the digests of a single-segment part, or null for other parts.</summary>
     public static ContentDigests? Of(PartRecord part)
         => part.Segments.Length == 1 ? new ContentDigests(Md5Of(part.ETag, part.Encryption), part.WholeChecksum ?? part.Checksum) : null;
 
-    // Under keys that are not the store's the tag looks like an MD5 and is none.
+    // With SSE-C and SSE-KMS, the ETag looks like an MD5 but is not one.
     private static string Md5Of(string eTag, EncryptionRecord? encryption) => encryption is null or { Mode: EncryptionMode.SseS3 } ? eTag : "";
 
-    /// <summary>What differs, once all bytes were read; null when nothing does.</summary>
+    /// <summary>Describes any mismatch, or returns null. Call after reading the whole stream.</summary>
     public string? Fault(DigestingStream read)
     {
         var md5 = Convert.ToHexStringLower(read.FinishMd5());
         var checksum = read.FinishChecksum();
         return ETag.Length == Md5HexLength && !ETag.Equals(md5, StringComparison.OrdinalIgnoreCase)
-            ? $"the bytes have the MD5 {md5} where the ETag is {ETag}"
+            ? $"MD5 {md5} does not match the ETag {ETag}"
             : Checksum is { } stored && !stored.Value.Span.SequenceEqual(checksum)
-                ? $"the bytes have the {Algorithm.Info().Name} {Convert.ToBase64String(checksum)} where {Convert.ToBase64String(stored.Value.Span)} is stored"
+                ? $"{Algorithm.Info().Name} {Convert.ToBase64String(checksum)} does not match the stored checksum {Convert.ToBase64String(stored.Value.Span)}"
                 : null;
     }
 }

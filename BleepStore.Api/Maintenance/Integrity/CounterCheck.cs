@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Holds the counters of buckets against the sum of their versions. A sum takes many reads, so it only counts when nothing was written meanwhile;
-/// a bucket of a store that never rests long enough is not judged.
+/// Compares a bucket's counters with the totals of its versions. The scan is not atomic, so a mismatch is reported only if no write occurred during
+/// it. On a continuously busy store, the bucket is skipped.
 /// </summary>
 internal sealed class CounterCheck(FsckScope scope)
 {
@@ -18,7 +18,7 @@ internal sealed class CounterCheck(FsckScope scope)
     public static BucketCounters Add(BucketCounters sum, ListedVersion row)
         => new(sum.Objects + (row is { IsLatest: true, Version.IsDeleteMarker: false } ? 1 : 0), sum.Bytes + row.Version.Size);
 
-    /// <summary>Compares the counters to the sum of the versions as they were walked after <paramref name="sequence"/> was published.</summary>
+    /// <summary>Compares the counters with totals from a scan that started at <paramref name="sequence"/>.</summary>
     public async ValueTask JudgeAsync(BucketRecord bucket, BucketCounters sum, long sequence, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
@@ -74,7 +74,7 @@ internal sealed class CounterCheck(FsckScope scope)
             isRepaired = await scope.Metadata.CountAsync(bucket.BucketId, cancellationToken) == sum;
         }
 
-        var detail = $"counted are {counters.Objects} objects of {counters.Bytes} bytes, there are {sum.Objects} of {sum.Bytes}";
+        var detail = $"counters show {counters.Objects} objects and {counters.Bytes} bytes, but found {sum.Objects} objects and {sum.Bytes} bytes";
         scope.Run.Report(new Finding(FindingKind.CountersWrong, new Place(bucket.Name, Key: null), detail, Blob: null, isRepaired));
     }
 }

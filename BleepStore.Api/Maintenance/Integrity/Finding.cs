@@ -3,50 +3,50 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>What a check can find. Its <see cref="FindingWords"/> are an interface.</summary>
+/// <summary>The kinds of findings. Their codes in <see cref="FindingWords"/> must remain stable.</summary>
 internal enum FindingKind
 {
-    /// <summary>Nothing is left of bytes that a record names.</summary>
+    /// <summary>A referenced blob does not exist.</summary>
     BlobMissing,
 
-    /// <summary>Bytes that a record names fail their checksum, are cut short, or are another blob's.</summary>
+    /// <summary>A referenced blob fails its checksum, is truncated, or contains another blob's data.</summary>
     BlobDamaged,
 
-    /// <summary>The disk or the system refuses to read bytes that a record names.</summary>
+    /// <summary>Reading a referenced blob failed with an I/O or permission error.</summary>
     BlobUnreadable,
 
-    /// <summary>Every piece is sound, and together they are not what the client sent: MD5 or stored checksum differ.</summary>
+    /// <summary>The blob is intact, but its content does not match the object's MD5 or checksum.</summary>
     ContentWrong,
 
-    /// <summary>A record contradicts itself: sizes, parts, ETag.</summary>
+    /// <summary>A record's size, parts or ETag are inconsistent.</summary>
     RecordInconsistent,
 
     /// <summary>An object lists a part that has no row.</summary>
     PartMissing,
 
-    /// <summary>Parts of no open upload and of no object.</summary>
+    /// <summary>A part belongs to neither an active upload nor an object.</summary>
     PartStray,
 
-    /// <summary>A record names a blob that has no owner row: a sweep could take it for an orphan. Can be repaired.</summary>
+    /// <summary>A referenced blob has no owner row and could be mistaken for an orphan. Repairable.</summary>
     OwnerMissing,
 
-    /// <summary>A record names a blob that belongs to another.</summary>
+    /// <summary>A record references a blob owned by another record.</summary>
     OwnerWrong,
 
-    /// <summary>A blob belongs to an object or part that does not exist or has other bytes: a record may be lost.</summary>
+    /// <summary>An owner row points to a record that is missing or does not reference the blob. A record may have been lost.</summary>
     OwnerStray,
 
-    /// <summary>An object of a bucket that does not exist.</summary>
+    /// <summary>An object's bucket does not exist.</summary>
     BucketMissing,
 
-    /// <summary>The counters of a bucket are not what its objects add up to. Can be repaired.</summary>
+    /// <summary>A bucket's counters do not match its objects. Repairable.</summary>
     CountersWrong,
 
-    /// <summary>A blob that no row names: what an interrupted write left behind. Not damage; can be repaired where nobody can miss it.</summary>
+    /// <summary>An unreferenced blob, typically from an interrupted write. This is not corruption.</summary>
     BlobOrphan,
 }
 
-/// <summary>The words by which findings are known outside.</summary>
+/// <summary>The finding codes used in CLI and API output.</summary>
 internal static class FindingWords
 {
     public static string Word(this FindingKind kind) => kind switch
@@ -64,21 +64,21 @@ internal static class FindingWords
         FindingKind.BucketMissing => "bucket-missing",
         FindingKind.CountersWrong => "counters-wrong",
         FindingKind.BlobOrphan => "blob-orphan",
-        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A kind without a word."),
+        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown finding kind."),
     };
 }
 
-/// <summary>Whose bytes or rows are meant: a bucket, an object, or a part of an upload or object.</summary>
-/// <param name="Bucket">Name of the bucket; null where none is known.</param>
-/// <param name="Key">Key of the object; null for a bucket.</param>
-/// <param name="VersionId">Version of the object; null for parts of open uploads and where none is known.</param>
-/// <param name="UploadId">The upload, for parts.</param>
-/// <param name="PartNumber">Number of the part; 0 for none.</param>
+/// <summary>Identifies the bucket, object or part that a finding applies to.</summary>
+/// <param name="Bucket">The bucket name, or null if unknown.</param>
+/// <param name="Key">The object key, or null for a bucket-level finding.</param>
+/// <param name="VersionId">The version ID, or null if unknown or if the upload is incomplete.</param>
+/// <param name="UploadId">The upload ID, for parts.</param>
+/// <param name="PartNumber">The part number, or 0 if not a part.</param>
 internal sealed record Place(string? Bucket, string? Key, string? VersionId = null, string? UploadId = null, int PartNumber = 0)
 {
     public static readonly Place Nowhere = new(Bucket: null, Key: null);
 
-    /// <summary>One line that no name can break.</summary>
+    /// <summary>Formats the location on one line, escaping control characters.</summary>
     public override string ToString()
     {
         const int maxKey = 1024;
@@ -88,21 +88,17 @@ internal sealed record Place(string? Bucket, string? Key, string? VersionId = nu
     }
 }
 
-/// <summary>One thing that a check found.</summary>
-/// <param name="Kind">What it is.</param>
-/// <param name="Place">Whose it is.</param>
-/// <param name="Detail">What is wrong, in words.</param>
-/// <param name="Blob">The blob; null where no single one is meant.</param>
-/// <param name="IsRepaired">True when it was put right.</param>
+/// <summary>A problem found by a check.</summary>
+/// <param name="Detail">A human-readable description.</param>
+/// <param name="Blob">The affected blob, if any.</param>
 internal sealed record Finding(FindingKind Kind, Place Place, string Detail, BlobId? Blob = null, bool IsRepaired = false)
 {
-    /// <summary>True when something of a user's is lost, wrong or in danger; false for what was repaired and for litter.</summary>
+    /// <summary>True if user data is lost, corrupt or at risk. False for repaired findings and orphans.</summary>
     public bool IsDamage => !IsRepaired && Kind != FindingKind.BlobOrphan;
 
-    /// <summary>True when bytes are at fault, false for rows.</summary>
+    /// <summary>True for object data errors; false for metadata errors.</summary>
     public bool IsOfBytes => Kind is FindingKind.BlobMissing or FindingKind.BlobDamaged or FindingKind.BlobUnreadable or FindingKind.ContentWrong;
 
-    /// <summary>The line for people.</summary>
     public override string ToString()
         => $"{Kind.Word()}: {Place}{(Blob is { } blob ? $", blob {blob}" : "")}: {Detail}{(IsRepaired ? " (repaired)" : "")}";
 }

@@ -5,15 +5,15 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>What a fsck is asked for.</summary>
-/// <param name="Boot">The running boot, or the next one where no server runs: its blobs without a row are in flight.</param>
-/// <param name="IsDeep">True to read all bytes instead of header, first and last ones.</param>
-/// <param name="MayRepair">True to put right what can be without losing anything. Only while nobody else uses the store.</param>
+/// <summary>Options for an fsck run.</summary>
+/// <param name="Boot">The current boot, or the next one when offline. Its unreferenced blobs may belong to in-flight writes.</param>
+/// <param name="IsDeep">Reads each blob in full instead of only its header and first and last bytes.</param>
+/// <param name="MayRepair">Applies repairs that cannot lose data. Requires exclusive access to the store.</param>
 internal sealed record FsckSettings(NodeBoot Boot, bool IsDeep = false, bool MayRepair = false);
 
 /// <summary>
-/// Holds store against disk in both directions: every record against its rows and bytes, every owner row against its record, every blob of the
-/// storage against the owner rows. On a running server nothing is reported that a write or delete in flight explains.
+/// Checks metadata and storage for consistency in three phases: records, owner rows and stored blobs. Ignores differences caused by concurrent writes
+/// and deletes.
 /// </summary>
 internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, ObjectReader reader, ReaderRegistry readers, TimeProvider time)
 {
@@ -26,7 +26,7 @@ internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, Obje
     }
 }
 
-/// <summary>What the steps of one fsck share.</summary>
+/// <summary>State shared by the phases of an fsck run.</summary>
 internal sealed class FsckScope(
     IMetadataStore metadata, IObjectStorage storage, ObjectReader reader, ReaderRegistry readers, TimeProvider time, FsckSettings settings, CheckRun run)
 {
@@ -50,12 +50,12 @@ internal sealed class FsckScope(
 
     public SegmentProbe Probe { get; } = new(reader, new Pace(bytesPerSecond: 0, time));
 
-    /// <summary>Blobs whose owner row is known to be missing or wrong although a record names them: later steps pass them over.</summary>
+    /// <summary>Referenced blobs with a missing or incorrect owner row. Later phases skip them.</summary>
     public HashSet<UInt128> Disputed { get; } = [];
 
-    /// <summary>Uploads that are open or whose parts are an object.</summary>
+    /// <summary>IDs of uploads that are in progress or referenced by an object.</summary>
     public HashSet<string> ReachableUploads { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>True for blobs that a request may be about to name.</summary>
+    /// <summary>Returns true if the blob may belong to a write that has not committed yet.</summary>
     public bool IsInFlight(BlobId blob) => blob.Node == Settings.Boot.Node && blob.Boot >= Settings.Boot.Boot;
 }

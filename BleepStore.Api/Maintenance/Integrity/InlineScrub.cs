@@ -5,7 +5,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The part of a scrub that reads the bodies that the metadata keeps itself: they have no owner rows, so it walks the records.</summary>
+/// <summary>Scrubs inline bodies. They have no owner rows, so this scans the object and part records.</summary>
 internal sealed class InlineScrub(IMetadataStore metadata, StoreWalk walk, SegmentProbe probe, bool withChecksums, CheckRun run)
 {
     public async ValueTask RunAsync(CancellationToken cancellationToken)
@@ -51,7 +51,7 @@ internal sealed class InlineScrub(IMetadataStore metadata, StoreWalk walk, Segme
         {
             foreach (var part in page)
             {
-                // A part may also be replaced while its upload stays.
+                // A part can be replaced while its upload is still in progress.
                 var suspect = new Suspect(
                     place with { UploadId = uploadId, PartNumber = part.PartNumber },
                     async () => await isCurrentAsync()

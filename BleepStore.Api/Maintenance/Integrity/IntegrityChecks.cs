@@ -6,8 +6,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// The checks of a running server: at most one scrub and one fsck at a time. Where a scrub was stopped, the next one goes on; that place is
-/// kept in memory alone, so after a restart the scrub begins anew.
+/// Runs online checks: at most one scrub and one fsck at a time. A stopped scrub resumes from an in-memory checkpoint, which does not survive a
+/// restart.
 /// </summary>
 internal sealed partial class IntegrityChecks
 {
@@ -40,16 +40,16 @@ internal sealed partial class IntegrityChecks
 
     public CheckSlot Fsck { get; }
 
-    /// <summary>When a scrub last came to its end; null for never since the start.</summary>
+    /// <summary>The time of the last scrub completed since startup, if any.</summary>
     public DateTimeOffset? LastScrubbed { get; private set; }
 
-    /// <summary>The blob after which the next scrub goes on; null when it begins anew.</summary>
+    /// <summary>The blob after which the next scrub resumes, or null to start from the beginning.</summary>
     public BlobId? ScrubbedUpTo { get; private set; }
 
-    /// <summary>Starts a scrub; null when one is running.</summary>
-    /// <param name="bytesPerSecond">Bound on what it reads; 0 for none.</param>
+    /// <summary>Starts a scrub. Returns null if one is already running.</summary>
+    /// <param name="bytesPerSecond">The read rate limit, or 0 for unlimited.</param>
     /// <param name="withChecksums">True to compare MD5 and stored checksum too.</param>
-    /// <param name="fromStart">True not to go on where the last one was stopped.</param>
+    /// <param name="fromStart">Ignores the checkpoint of a stopped scrub.</param>
     public CheckRun? TryStartScrub(long bytesPerSecond, bool withChecksums, bool fromStart) => Scrub.TryStart(async (run, cancellationToken) =>
     {
         var settings = new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value);
@@ -57,11 +57,11 @@ internal sealed partial class IntegrityChecks
         (ScrubbedUpTo, LastScrubbed) = (null, _time.GetUtcNow());
     });
 
-    /// <summary>Starts a fsck that changes nothing; null when one is running.</summary>
+    /// <summary>Starts a read-only fsck. Returns null if one is already running.</summary>
     public CheckRun? TryStartFsck() => Fsck.TryStart(async (run, cancellationToken)
         => await new Fsck(_metadata, _storage, _reader, _readers, _time).RunAsync(new FsckSettings(_boot), run, cancellationToken));
 
-    /// <summary>Stops what runs, and returns when it has ended.</summary>
+    /// <summary>Cancels running checks and waits for them to end.</summary>
     public async Task StopAsync()
     {
         await Scrub.StopAsync();
@@ -109,7 +109,7 @@ internal sealed partial class IntegrityChecks
         [LoggerMessage(1233, LogLevel.Information, "{Check} {State}: {Records} objects and parts, {Bytes} bytes read, {Damaged} damaged")]
         public static partial void Ended(ILogger logger, string check, CheckState state, long records, long bytes, long damaged);
 
-        [LoggerMessage(1234, LogLevel.Error, "{Check} could not go on: {Reason}")]
+        [LoggerMessage(1234, LogLevel.Error, "{Check} failed: {Reason}")]
         public static partial void Failed(ILogger logger, string check, string reason);
     }
 }

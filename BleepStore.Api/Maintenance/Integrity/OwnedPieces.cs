@@ -3,20 +3,20 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>A segment, and the object or part that names it.</summary>
+/// <summary>A segment and the object or part that references it.</summary>
 internal sealed record OwnedPiece(Segment Segment, ObjectRecord? Object, PartRecord? Part)
 {
-    /// <summary>How the bytes are encrypted; null when they are plain.</summary>
+    /// <summary>The encryption settings, or null if unencrypted.</summary>
     public EncryptionRecord? Encryption => Object is not null ? Object.Encryption : Part?.Encryption;
 
-    /// <summary>What the bytes of the segment have to come to; null where it is not all of them.</summary>
+    /// <summary>The expected digests, or null if the segment is not the entire object or part.</summary>
     public ContentDigests? Digests => Object is { } record ? ContentDigests.Of(record) : Part is { } part ? ContentDigests.Of(part) : null;
 }
 
-/// <summary>Finds what an owner row speaks of.</summary>
+/// <summary>Resolves owner rows to segments.</summary>
 internal sealed class OwnedPieces(IMetadataStore metadata)
 {
-    /// <summary>The segment that the row's object or part names now; null when there is no such record or it has other bytes.</summary>
+    /// <summary>Returns null if the owning record is missing or no longer references the blob.</summary>
     public async ValueTask<OwnedPiece?> FindAsync(BlobOwner owner, CancellationToken cancellationToken)
     {
         if (owner.Key is { } key)

@@ -3,7 +3,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The second step of a fsck: every owner row against the record that it speaks of. What waits as garbage needs no record.</summary>
+/// <summary>The second fsck phase: verifies that each owner row has a matching record or is pending garbage collection.</summary>
 internal sealed class OwnerCheck(FsckScope scope)
 {
     private const int OwnersPerPage = 1000;
@@ -39,7 +39,7 @@ internal sealed class OwnerCheck(FsckScope scope)
             return;
         }
 
-        // Looked at again: a row is collected with what it named, and one that changed speaks for another record.
+        // Recheck, because the row may have been collected or reassigned concurrently.
         var again = await scope.Metadata.FindBlobOwnerAsync(owner.BlobId, cancellationToken);
         if (again is null || (again != owner && await FaultAsync(again, cancellationToken) is null))
         {
@@ -56,20 +56,20 @@ internal sealed class OwnerCheck(FsckScope scope)
         {
             return await scope.Garbage.HoldsAsync(owner.BlobId, owner.UploadId, cancellationToken)
                 ? null
-                : new SegmentFault(FindingKind.OwnerStray, "its owner row names it, but there is no such record, or it has other bytes");
+                : new SegmentFault(FindingKind.OwnerStray, "the owning record is missing or does not reference this blob");
         }
 
         if (owner.UploadId is { } uploadId)
         {
-            // An upload that began after the first step passed has blobs of this boot alone.
+            // An upload started after the first phase has blobs only from the current boot.
             return scope.ReachableUploads.Contains(uploadId) || scope.IsInFlight(new BlobId(owner.BlobId))
                 || await scope.Garbage.HoldsAsync(owner.BlobId, uploadId, cancellationToken)
                     ? null
-                    : new SegmentFault(FindingKind.PartStray, "its upload is neither open nor an object, and does not wait to be collected");
+                    : new SegmentFault(FindingKind.PartStray, "the part's upload is not in progress, completed or pending garbage collection");
         }
 
         return await scope.Places.FindBucketAsync(owner.BucketId, cancellationToken) is null
-            ? new SegmentFault(FindingKind.BucketMissing, "the object is there, its bucket is not")
+            ? new SegmentFault(FindingKind.BucketMissing, "the object's bucket does not exist")
             : null;
     }
 }

@@ -1,20 +1,19 @@
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Keeps a check below a number of bytes a second, so that it leaves the disk to the requests. Used by one check.</summary>
-/// <param name="bytesPerSecond">The bound; 0 for none.</param>
-/// <param name="time">The clock.</param>
+/// <summary>Limits background I/O to leave disk bandwidth for requests. Not thread-safe.</summary>
+/// <param name="bytesPerSecond">The rate limit, or 0 for unlimited.</param>
 internal sealed class Pace(long bytesPerSecond, TimeProvider time)
 {
     // Shorter waits cost more than they are worth.
     private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(20);
 
-    // What was not used for longer than this is not made up for later.
+    // Discard unused capacity beyond this to prevent a burst after a stall.
     private static readonly TimeSpan LongestCredit = TimeSpan.FromSeconds(1);
 
     private long _from = time.GetTimestamp();
     private long _bytes;
 
-    /// <summary>Waits until <paramref name="bytes"/> more fit the bound.</summary>
+    /// <summary>Records <paramref name="bytes"/> and waits as needed to stay within the limit.</summary>
     public async ValueTask SpendAsync(long bytes, CancellationToken cancellationToken)
     {
         if (bytesPerSecond == 0)

@@ -5,11 +5,11 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Checks the segments that a record names: that their lengths add up, that each has its owner row, and that its bytes are there.</summary>
+/// <summary>Verifies the total length, owner rows and data of a record's segments.</summary>
 internal sealed class PieceCheck(FsckScope scope)
 {
     /// <summary>Checks a part and its segments.</summary>
-    /// <param name="size">What is expected of the part.</param>
+    /// <param name="size">The expected part size.</param>
     public async ValueTask CheckPartAsync(Suspect suspect, PartRecord part, long size, CancellationToken cancellationToken)
     {
         scope.Run.CountRecord();
@@ -26,12 +26,11 @@ internal sealed class PieceCheck(FsckScope scope)
         var sum = segments.Sum(segment => segment.Length);
         if (sum != size)
         {
-            await suspect.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"its pieces have {sum} bytes together, it should have {size}");
+            await suspect.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"segments total {sum} bytes, expected {size}");
         }
     }
 
-    /// <summary>Checks the bytes of one segment, and the owner row of its blob; inline bytes have none.</summary>
-    /// <param name="encryption">What the record says of its bytes.</param>
+    /// <summary>Checks a segment's data and, unless it is inline, its owner row.</summary>
     public async ValueTask CheckAsync(
         Suspect suspect, Segment segment, EncryptionRecord? encryption, BlobOwner expected, CancellationToken cancellationToken)
     {
@@ -61,13 +60,13 @@ internal sealed class PieceCheck(FsckScope scope)
         {
             scope.Disputed.Add(segment.BlobId);
             var other = await scope.Places.OfAsync(owner, piece: null, cancellationToken);
-            await suspect.ReportAsync(scope.Run, FindingKind.OwnerWrong, $"its owner row names {other}", new BlobId(segment.BlobId));
+            await suspect.ReportAsync(scope.Run, FindingKind.OwnerWrong, $"the owner row points to {other}", new BlobId(segment.BlobId));
         }
     }
 
     private async ValueTask CheckMissingOwnerAsync(Suspect suspect, BlobOwner expected, CancellationToken cancellationToken)
     {
-        const string detail = "no owner row keeps it from being swept";
+        const string detail = "the blob has no owner row and could be swept as an orphan";
         var blob = new BlobId(expected.BlobId);
         if (scope.Settings.MayRepair
             && await scope.Metadata.ExecuteAsync(new RestoreBlobOwner { Time = scope.Time.GetUtcNow(), Owner = expected }, cancellationToken))

@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Names the objects that buckets and uploads belong to, for which the store has no index: it walks all versions when it is first asked for an
-/// upload, which is when one of its parts was found damaged.
+/// Maps bucket and upload IDs to names for reports. The store has no such index, so the first upload lookup scans all versions. That happens only
+/// when a part has a finding.
 /// </summary>
 internal sealed class Places(StoreWalk walk)
 {
@@ -12,7 +12,7 @@ internal sealed class Places(StoreWalk walk)
     private readonly HashSet<long> _missingBuckets = [];
     private Dictionary<string, Place>? _uploads;
 
-    /// <summary>Whose blob it is, by its owner row.</summary>
+    /// <summary>Returns the object or part that owns a blob.</summary>
     public async ValueTask<Place> OfAsync(BlobOwner owner, OwnedPiece? piece, CancellationToken cancellationToken)
     {
         if (owner.Key is { } key)
@@ -29,7 +29,7 @@ internal sealed class Places(StoreWalk walk)
     /// <summary>The name of a bucket; null when it does not exist.</summary>
     public async ValueTask<string?> FindBucketAsync(long bucketId, CancellationToken cancellationToken)
     {
-        // An id is never given again, so one that is missing stays so.
+        // Bucket IDs are never reused, so misses can be cached.
         if (!_buckets.TryGetValue(bucketId, out var name) && !_missingBuckets.Contains(bucketId))
         {
             await foreach (var bucket in walk.BucketsAsync(cancellationToken))

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The first step of a fsck: every object and open upload against its own numbers, its rows and its bytes; and the counters.</summary>
+/// <summary>The first fsck phase: verifies every object and active upload, their owner rows and data, and the bucket counters.</summary>
 internal sealed class RecordCheck(FsckScope scope)
 {
     private readonly PieceCheck _pieces = new(scope);
@@ -19,7 +19,7 @@ internal sealed class RecordCheck(FsckScope scope)
             await CheckBucketAsync(bucket, expected, cancellationToken);
         }
 
-        // Uploads of deleted buckets wait to become garbage.
+        // Uploads in deleted buckets are pending garbage collection.
         foreach (var bucketId in await scope.Garbage.BucketsAsync(cancellationToken))
         {
             await foreach (var upload in scope.Walk.UploadsAsync(bucketId, cancellationToken))
@@ -31,7 +31,7 @@ internal sealed class RecordCheck(FsckScope scope)
 
     private async ValueTask CheckBucketAsync(BucketRecord bucket, long expected, CancellationToken cancellationToken)
     {
-        // Uploads before objects: one that is completed meanwhile is seen as the one or as the other.
+        // Scan uploads before objects so that an upload completed concurrently appears in at least one scan.
         await foreach (var upload in scope.Walk.UploadsAsync(bucket.BucketId, cancellationToken))
         {
             scope.ReachableUploads.Add(upload.UploadId);
@@ -76,7 +76,7 @@ internal sealed class RecordCheck(FsckScope scope)
         }
     }
 
-    /// <summary>Holds the manifest of a completed upload against the object and against the parts; both are in order of number.</summary>
+    /// <summary>Compares a completed upload's manifest with its object and part records. Both lists are sorted by part number.</summary>
     private async ValueTask CheckPartsAsync(Suspect suspect, ObjectRecord record, string uploadId, CancellationToken cancellationToken)
     {
         var listed = await ReadManifestAsync(suspect, record, uploadId, cancellationToken);
@@ -112,7 +112,7 @@ internal sealed class RecordCheck(FsckScope scope)
         if (found.Count == listed.Count && listed.Count == record.PartCount && found.All(part => part.ETag.Length == 32)
             && Operations.Uploads.PartList.ETagOf(found.ToImmutable()) is var eTag && eTag != record.ETag)
         {
-            await suspect.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"its parts make the ETag {eTag}, its record says {record.ETag}");
+            await suspect.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"the ETag computed from the parts is {eTag}, but the record has {record.ETag}");
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class RecordCheck(FsckScope scope)
             await suspect.ReportAsync(
                 scope.Run,
                 FindingKind.RecordInconsistent,
-                $"its manifest lists {listed.Count} parts of {size} bytes{(isUnbroken ? "" : " with gaps")}, its record says {record.PartCount} of {record.Size}");
+                $"the manifest lists {listed.Count} parts totaling {size} bytes{(isUnbroken ? "" : " with gaps")}, but the record has {record.PartCount} parts and {record.Size} bytes");
         }
 
         return listed;
@@ -141,18 +141,18 @@ internal sealed class RecordCheck(FsckScope scope)
 
     private ValueTask ReportMissingAsync(Suspect suspect, string uploadId, ManifestPart part)
         => (suspect with { Place = suspect.Place with { UploadId = uploadId, PartNumber = part.PartNumber } })
-            .ReportAsync(scope.Run, FindingKind.PartMissing, $"there is no row of this part of {part.Size} bytes");
+            .ReportAsync(scope.Run, FindingKind.PartMissing, $"the part record is missing ({part.Size} bytes)");
 
-    /// <summary>Parts that Complete did not list wait as garbage; one that does not is kept for ever.</summary>
+    /// <summary>A part omitted from CompleteMultipartUpload must be pending garbage collection; otherwise it has leaked.</summary>
     private async ValueTask CheckUnlistedAsync(Place place, PartRecord part, CancellationToken cancellationToken)
     {
         if (!await scope.Garbage.HoldsAsync(UInt128.Zero, part.UploadId, cancellationToken))
         {
-            // Looked at again: a part is collected before its garbage row goes.
+            // Recheck, because garbage collection deletes the part before its garbage row.
             var suspect = new Suspect(place, async ()
                 => await scope.Metadata.ListPartsAsync(part.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var again]
                     && again.PartNumber == part.PartNumber);
-            await suspect.ReportAsync(scope.Run, FindingKind.PartStray, "the object does not list this part, and it does not wait to be collected");
+            await suspect.ReportAsync(scope.Run, FindingKind.PartStray, "the part is neither in the object's manifest nor pending garbage collection");
         }
     }
 
@@ -173,7 +173,7 @@ internal sealed class RecordCheck(FsckScope scope)
     }
 }
 
-/// <summary>A record under suspicion, and how to find out that it is still the store's: nothing is reported of one that is not.</summary>
+/// <summary>A record being checked. Findings are suppressed if the record was deleted or replaced concurrently.</summary>
 internal sealed record Suspect(Place Place, Func<ValueTask<bool>> IsCurrentAsync)
 {
     public async ValueTask ReportAsync(CheckRun run, FindingKind kind, string detail, Storage.BlobId? blob = null)

@@ -1,11 +1,11 @@
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>When the server reads and verifies all bytes by itself, and how fast.</summary>
+/// <summary>Settings for scheduled scrubs.</summary>
 internal sealed record ScrubOptions
 {
-    /// <summary>How often all bytes are read and verified; zero for never by itself.</summary>
+    /// <summary>The time between scrubs. Zero disables the schedule.</summary>
     public required TimeSpan Interval { get; init; }
 
-    /// <summary>Bytes a second that a scrub reads at most; 0 for no bound.</summary>
+    /// <summary>The read rate limit in bytes per second, or 0 for unlimited.</summary>
     public required long Rate { get; init; }
 }

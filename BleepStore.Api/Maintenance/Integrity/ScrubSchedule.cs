@@ -3,8 +3,8 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Starts a scrub every <c>scrub.interval</c>. When the last one ended is not kept over a restart, so the first comes an hour after the start, or
-/// after the interval where that is shorter: a server that is restarted often is scrubbed often rather than never.
+/// Starts a scrub every <c>scrub.interval</c>. The last run time is not persisted, so the first scrub starts within an hour of startup. Otherwise a
+/// frequently restarted server would never be scrubbed.
 /// </summary>
 internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options, ServerPresence presence, TimeProvider time) : BackgroundService
 {
@@ -13,7 +13,7 @@ internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         await base.StopAsync(cancellationToken);
-        // The store is closed next: whatever still reads it has to end.
+        // Checks must finish before the store is closed.
         await checks.StopAsync();
     }
 

@@ -4,23 +4,22 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>What a scrub is asked for.</summary>
-/// <param name="BytesPerSecond">Bound on what it reads; 0 for none.</param>
-/// <param name="WithChecksums">True to compare MD5 and stored checksum too, which notices a sound blob in the wrong place.</param>
-/// <param name="After">Blob after which to go on; null from the start.</param>
+/// <summary>Options for a scrub run.</summary>
+/// <param name="BytesPerSecond">The read rate limit, or 0 for unlimited.</param>
+/// <param name="WithChecksums">Also verifies the MD5 and S3 checksum, which detects swapped blobs.</param>
+/// <param name="After">The blob to resume after, or null to start from the beginning.</param>
 internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums = false, UInt128? After = null);
 
 /// <summary>
-/// Reads all bytes of all objects and parts through the verified path, blob by blob in the order of their ids, and then those that the metadata
-/// keeps itself; and reports whose are damaged.
-/// While a blob is read, a registered reader keeps it from being collected, and nothing else; one that is nobody's any more is passed over.
+/// Reads and verifies all blobs in ID order, then all inline bodies, and reports corrupt objects. Only the blob being read is pinned against garbage
+/// collection. Unreferenced blobs are skipped.
 /// </summary>
 internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, ReaderRegistry readers, TimeProvider time)
 {
     private const int OwnersPerPage = 500;
 
-    /// <summary>Reads to the end.</summary>
-    /// <param name="reached">Told of each blob that is done, from where a later scrub can go on.</param>
+    /// <summary>Runs the scrub to completion.</summary>
+    /// <param name="reached">Invoked after each blob with a position from which a later scrub can resume.</param>
     public async ValueTask RunAsync(ScrubSettings settings, CheckRun run, Action<UInt128> reached, CancellationToken cancellationToken)
     {
         var pieces = new OwnedPieces(metadata);
@@ -42,8 +41,8 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
                     run.CountRecord();
                     run.CountBlob();
                     var digests = settings.WithChecksums ? piece.Digests : null;
-                    // Looked at again: what was deleted or replaced meanwhile is nobody's loss. Parts keep their rows while they wait to be
-                    // collected, and lose them before the garbage row goes.
+                    // Recheck, so that data deleted or replaced concurrently is not reported. Check garbage first, because collection deletes part
+                    // rows before the garbage row.
                     if (await probe.ProbeWholeAsync(piece.Segment, piece.Encryption, digests, run, cancellationToken) is { } fault
                         && (owner.UploadId is null || !await garbage.HoldsAsync(owner, cancellationToken))
                         && await pieces.FindAsync(owner, cancellationToken) is not null)

@@ -6,21 +6,21 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>What is wrong with the bytes of one segment.</summary>
+/// <summary>An error found in a segment.</summary>
 internal readonly record struct SegmentFault(FindingKind Kind, string Detail);
 
 /// <summary>
-/// Reads segments through the verified path that requests use, and says what is wrong with them instead of throwing. Encrypted bytes are decrypted
-/// and authenticated where the key is the store's own; those of customers' keys are verified by the checksums of what is stored.
+/// Reads segments through the normal verified read path and returns errors instead of throwing. Encrypted data is authenticated if the store has the
+/// key. For SSE-C data, only the storage checksums are verified.
 /// </summary>
 internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
 {
     private const int BufferBytes = 256 * 1024;
 
-    // Up to here all bytes are read where the ends were asked for: one read proves them all.
+    // Segments up to this size take a single read, so they are always verified in full.
     private const int SmallBytes = 64 * 1024;
 
-    /// <summary>Reads header, first and last bytes; null when they are sound.</summary>
+    /// <summary>Verifies the header and the first and last bytes. Returns null if they are intact.</summary>
     public async ValueTask<SegmentFault?> ProbeEndsAsync(
         Segment segment, EncryptionRecord? encryption, CheckRun run, CancellationToken cancellationToken)
         => segment.Length <= SmallBytes
@@ -28,7 +28,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
             : await ReadAsync(segment, encryption, 0, 1, digests: null, run, cancellationToken)
                 ?? await ReadAsync(segment, encryption, segment.Length - 1, 1, digests: null, run, cancellationToken);
 
-    /// <summary>Reads all bytes, and compares what they come to where <paramref name="digests"/> say it; null when they are sound.</summary>
+    /// <summary>Verifies the whole segment and any <paramref name="digests"/>. Returns null if it is intact.</summary>
     public ValueTask<SegmentFault?> ProbeWholeAsync(
         Segment segment, EncryptionRecord? encryption, ContentDigests? digests, CheckRun run, CancellationToken cancellationToken)
         => ReadAsync(segment, encryption, 0, segment.Length, digests, run, cancellationToken);
@@ -38,7 +38,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
     {
         if (segment.KeySalt.IsEmpty != encryption is null)
         {
-            return new SegmentFault(FindingKind.RecordInconsistent, "its row and its record do not agree on whether it is encrypted");
+            return new SegmentFault(FindingKind.RecordInconsistent, "the segment and its record disagree on whether the data is encrypted");
         }
 
         try
@@ -46,7 +46,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
             var key = await reader.FindOwnKeyAsync(encryption, cancellationToken);
             if (encryption is not null && key is null)
             {
-                // All of what is stored, or its first byte, or its last.
+                // Map the range to the ciphertext: all of it, the first byte or the last byte.
                 var end = SealedLayout.StoredLength(segment.Length);
                 var (from, to) = length == segment.Length ? (0, end) : offset == 0 ? (0, 1) : (end - 1, end);
                 await using var stored = await reader.OpenStoredAsync(segment, from, to - from, cancellationToken);
@@ -89,7 +89,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
                 await pace.SpendAsync(count, cancellationToken);
             }
 
-            return total == length ? null : new SegmentFault(FindingKind.BlobDamaged, $"{total} bytes came of {length}");
+            return total == length ? null : new SegmentFault(FindingKind.BlobDamaged, $"read {total} of {length} bytes");
         }
         finally
         {

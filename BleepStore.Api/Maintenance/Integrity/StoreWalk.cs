@@ -6,10 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>
-/// Walks everything the store has, page by page. While the caller has a page, a registered reader keeps the bytes that it names from being collected,
-/// and no others: the caller may take its time.
-/// </summary>
+/// <summary>Scans the store in pages. Only the current page's blobs are pinned, so a slow caller does not block other garbage collection.</summary>
 internal sealed class StoreWalk(IMetadataStore metadata, ReaderRegistry readers)
 {
     private const int BucketsPerPage = 1000;
@@ -80,7 +77,7 @@ internal sealed class StoreWalk(IMetadataStore metadata, ReaderRegistry readers)
 
             if (page[^1].PartNumber <= after)
             {
-                throw new InvalidDataException($"The parts of upload {uploadId} are not in the order of their numbers.");
+                throw new InvalidDataException($"The parts of upload {uploadId} are out of order.");
             }
 
             reader.KeepOnly(HeldContent.Of([.. page.SelectMany(part => part.Segments)]));

@@ -3,27 +3,24 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>
-/// Holds the versions of each key against the order they must have: newest first, and the newest is the current object unless it is a delete
-/// marker. One that is not would be listed and never be served.
-/// </summary>
+/// <summary>Verifies that each key's versions are ordered newest first, and that the newest is the current object unless it is a delete marker.</summary>
 internal sealed class VersionOrderCheck(FsckScope scope, BucketRecord bucket)
 {
     private ObjectRecord? _before;
 
-    /// <summary>Takes the rows of a bucket in the order of its listing.</summary>
+    /// <summary>Call for each row in listing order.</summary>
     public async ValueTask CheckAsync(ListedVersion row, CancellationToken cancellationToken)
     {
         var version = row.Version;
         if (!row.IsLatest && _before is { } newer && newer.Key == version.Key && newer.Order <= version.Order)
         {
-            await ReportAsync(version, $"it is newer than version {newer.VersionId}, which stands before it", cancellationToken);
+            await ReportAsync(version, $"this version is newer than version {newer.VersionId} but is listed after it", cancellationToken);
         }
 
         if (row.IsLatest && !version.IsDeleteMarker && bucket.Versioning != VersioningState.Unversioned
             && await scope.Metadata.FindObjectAsync(bucket.BucketId, version.Key, cancellationToken) is null)
         {
-            await ReportAsync(version, "it is the newest version of its key, but readers do not find it without its version id", cancellationToken);
+            await ReportAsync(version, "this is the newest version, but it cannot be read without its version ID", cancellationToken);
         }
 
         _before = version;
@@ -31,7 +28,7 @@ internal sealed class VersionOrderCheck(FsckScope scope, BucketRecord bucket)
 
     private ValueTask ReportAsync(ObjectRecord version, string detail, CancellationToken cancellationToken)
     {
-        // Looked at again: another version may have been the newest when the page was read.
+        // Recheck, because the latest version may have changed since the page was read.
         var suspect = new Suspect(
             new Place(bucket.Name, version.Key, version.VersionId),
             async () => await scope.Metadata.FindObjectAsync(bucket.BucketId, version.Key, cancellationToken) is var current

@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Maintenance.Lifecycle;
 
-/// <summary>What lifecycle rules do.</summary>
+/// <summary>An action performed by a lifecycle rule.</summary>
 internal enum LifecycleAction
 {
     Expire,
@@ -9,7 +9,7 @@ internal enum LifecycleAction
     AbortUpload,
 }
 
-/// <summary>Counts what lifecycle rules did in this process, for the metrics. Thread safe.</summary>
+/// <summary>Counts lifecycle actions since startup. Thread-safe.</summary>
 internal sealed class LifecycleCounts
 {
     private readonly long[] _counts = new long[Enum.GetValues<LifecycleAction>().Length];

@@ -9,14 +9,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Lifecycle;
 
-/// <summary>
-/// One walk through what the rules of one bucket may be about, page by page. What it finds due is decided again within the command that does it.
-/// </summary>
+/// <summary>A paged scan that applies one bucket's lifecycle rules. Each command revalidates its action when it commits.</summary>
 internal sealed class LifecycleWalk
 {
     private const int PageRows = 250;
 
-    // Few enough to share a commit with the commands of requests.
+    // Small enough to share a group commit with client requests.
     private const int RowsPerCommand = 48;
 
     private readonly IMetadataStore _metadata;
@@ -31,7 +29,7 @@ internal sealed class LifecycleWalk
     private readonly Queue<string> _objectPrefixes;
     private readonly Queue<string> _uploadPrefixes;
 
-    // What a page held that is due and not yet dealt with: a command that failed is tried again at the next step.
+    // Pending actions from the current page. If a command fails, the next step retries it.
     private readonly Queue<Expiration> _due = [];
     private readonly Queue<UploadRecord> _dueUploads = [];
     private (string? Key, string? Id) _after;
@@ -54,16 +52,15 @@ internal sealed class LifecycleWalk
         Place = NewPlace();
     }
 
-    /// <summary>Name of the bucket.</summary>
     public string Bucket => _bucket.Name;
 
-    /// <summary>Versions and uploads that were dealt with.</summary>
+    /// <summary>The number of versions and uploads acted on.</summary>
     public int Done { get; private set; }
 
-    /// <summary>How far the walk has come: what was due up to there has been dealt with.</summary>
+    /// <summary>The checkpoint up to which all due actions have been applied.</summary>
     public LifecyclePlace Place { get; private set; }
 
-    /// <summary>Goes on, before the first step, where another walk by the same rules was.</summary>
+    /// <summary>Resumes from a checkpoint saved under the same rules. Call before the first step.</summary>
     public void GoOnFrom(LifecyclePlace place)
     {
         if (place.IsAmongUploads)
@@ -77,7 +74,7 @@ internal sealed class LifecycleWalk
             return;
         }
 
-        // None of the prefixes is within another, so a key has only one.
+        // The prefixes do not overlap, so exactly one matches the key.
         while (!place.Key.StartsWith(prefixes.Peek(), StringComparison.Ordinal))
         {
             prefixes.Dequeue();
@@ -86,7 +83,7 @@ internal sealed class LifecycleWalk
         (_after, _key, _doneKey, Place) = ((place.Key, null), place.Key, place.Key, place);
     }
 
-    /// <summary>Looks at one page; false when the walk is over.</summary>
+    /// <summary>Processes one page. Returns false when the scan is complete.</summary>
     public async ValueTask<bool> StepAsync(CancellationToken cancellationToken)
     {
         await DoDueAsync(cancellationToken);
@@ -110,7 +107,7 @@ internal sealed class LifecycleWalk
         return _objectPrefixes.Count + _uploadPrefixes.Count > 0;
     }
 
-    // Each key is looked at once, however many rules are about it.
+    // Drop nested prefixes so that each key is scanned once.
     private static Queue<string> Prefixes(IEnumerable<LifecycleRule> rules)
     {
         var all = rules.Select(rule => rule.Filter.Prefix ?? "").Distinct(StringComparer.Ordinal).ToList();
@@ -172,7 +169,7 @@ internal sealed class LifecycleWalk
         Advance(_objectPrefixes, page.IsTruncated ? page.NextKeyMarker : null, page.NextVersionIdMarker);
     }
 
-    /// <summary>Only at the next key it is known that nothing lies behind a delete marker.</summary>
+    /// <summary>Expires a delete marker with no older versions, which is known only once the scan reaches the next key.</summary>
     private void EndKey(DateTimeOffset now)
     {
         if (_loneMarker is not null && LifecycleDecisions.IsMarkerDue(_rules, _loneMarker, now, _calendar))
@@ -202,7 +199,7 @@ internal sealed class LifecycleWalk
     private bool IsExpired(ObjectRecord record, DateTimeOffset now)
         => LifecycleDecisions.FindExpiration(_rules, record, _calendar) is var (at, _) && now >= at;
 
-    // A page may end within the versions of a key, so a key is done with when the next one is met.
+    // A key's versions can span pages, so a key is complete only when the next one begins.
     private void BeginKey(string key)
     {
         if (key != _key)

@@ -7,24 +7,22 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Who may use the admin API, and how the body of the request proves itself.</summary>
-/// <param name="Caller">For the log.</param>
-/// <param name="Payload">How the body has to prove itself.</param>
+/// <summary>An authenticated admin API caller.</summary>
+/// <param name="Caller">The caller's name for logging.</param>
+/// <param name="Payload">How the request body must be verified.</param>
 internal sealed record AdminCaller(string Caller, PayloadMode Payload);
 
-/// <summary>
-/// Lets in the store's root credential, by a signature in the header, and the bearer of the admin token; nobody else, and without telling them why.
-/// </summary>
+/// <summary>Accepts the admin bearer token or a SigV4 header signed with the root credentials. Failures do not reveal a reason.</summary>
 internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, BleepStoreOptions options)
 {
     private const string BearerScheme = "Bearer ";
     private const string SignatureScheme = "AWS4-HMAC-SHA256 ";
 
-    // Hashed, so that the comparison takes as long for tokens of any length.
+    // Comparing hashes keeps the comparison constant-time for any token length.
     private readonly byte[]? _tokenHash = options.Server.AdminToken is { } token ? SHA256.HashData(Encoding.UTF8.GetBytes(token)) : null;
 
-    /// <summary>The caller, or null: refused.</summary>
-    /// <exception cref="AdminException">The request lacks a header that no signature is valid without.</exception>
+    /// <summary>Returns the caller, or null if authentication fails.</summary>
+    /// <exception cref="AdminException">A header required for signing is missing.</exception>
     public async ValueTask<AdminCaller?> AuthenticateAsync(IncomingRequest request, CancellationToken cancellationToken)
     {
         if (request.Headers.Authorization is not [{ } authorization])
@@ -37,17 +35,17 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
             return IsToken(authorization[BearerScheme.Length..]) ? new AdminCaller("admin token", new PayloadMode.Unsigned()) : null;
         }
 
-        // A signature in the query would make a link to the admin API that anybody could follow.
+        // Presigned URLs are rejected because they would give admin access to anyone with the URL.
         return authorization.StartsWith(SignatureScheme, StringComparison.Ordinal) ? await VerifyAsync(request, cancellationToken) : null;
     }
 
-    /// <summary>True for the admin token; never where none is configured.</summary>
+    /// <summary>Returns true if an admin token is configured and the value matches it.</summary>
     public bool IsToken(string sent)
         => _tokenHash is not null && CryptographicOperations.FixedTimeEquals(SHA256.HashData(Encoding.UTF8.GetBytes(sent)), _tokenHash);
 
     private async ValueTask<AdminCaller?> VerifyAsync(IncomingRequest request, CancellationToken cancellationToken)
     {
-        // Older releases of curl leave it out; to say so tells nothing about any key.
+        // Older curl versions omit this header. Reporting that reveals nothing about the credentials.
         if (!request.Headers.ContainsKey(PayloadDeclaration.HeaderName))
         {
             throw new AdminException(AdminAnswer.BadRequest($"Missing required header for this request: {PayloadDeclaration.HeaderName}"));

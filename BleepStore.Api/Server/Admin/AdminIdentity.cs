@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Users and groups as the admin API writes them, and what it says when it cannot change one.</summary>
+/// <summary>Maps users, groups and identity errors to admin API responses.</summary>
 internal static class AdminIdentity
 {
     public static IdentityView View(IdentityRecord identity)
@@ -27,26 +27,25 @@ internal static class AdminIdentity
             isUser ? null : identity.References);
     }
 
-    /// <summary>The refusal that a command's status means.</summary>
     public static AdminAnswer Refuse(IdentityStatus status, IdentityKind kind, string name)
     {
         var word = IamWords.NameOf(kind);
         return status switch
         {
-            IdentityStatus.Missing => AdminAnswer.NotFound($"There is no {word} {name}."),
+            IdentityStatus.Missing => AdminAnswer.NotFound($"The {word} {name} does not exist."),
             IdentityStatus.PartMissing => AdminAnswer.NotFound($"The {word} {name} has no such policy, group or key."),
-            IdentityStatus.Exists => AdminAnswer.Conflict($"There is a {word} {name} already."),
+            IdentityStatus.Exists => AdminAnswer.Conflict($"The {word} {name} already exists."),
             IdentityStatus.InUse => AdminAnswer.Conflict(
-                $"The {word} {name} still has keys, policies, groups or members: take them away first, or delete with force=true."),
-            _ => AdminAnswer.Conflict($"The {word} {name} can have no more of them."),
+                $"The {word} {name} still has keys, policies, groups or members. Remove them first, or delete with force=true."),
+            _ => AdminAnswer.Conflict($"The change exceeds an IAM limit for the {word} {name}."),
         };
     }
 }
 
-/// <summary>A user or group as the admin API writes it: what its kind does not have is not there.</summary>
-/// <param name="Groups">Of a user.</param>
-/// <param name="AccessKeys">Of a user.</param>
-/// <param name="Members">How many a group has.</param>
+/// <summary>The JSON form of a user or group. Fields that do not apply are omitted.</summary>
+/// <param name="Groups">Users only.</param>
+/// <param name="AccessKeys">Users only.</param>
+/// <param name="Members">The member count. Groups only.</param>
 internal sealed record IdentityView(
     string Name,
     string Account,
@@ -60,13 +59,13 @@ internal sealed record IdentityView(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string[]? AccessKeys,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? Members);
 
-/// <summary>Finds the account that an admin request is about.</summary>
+/// <summary>Resolves the target account of an admin request.</summary>
 internal sealed class AdminAccounts(AccountDirectory accounts, BleepStoreOptions options)
 {
-    /// <summary>Canonical id of the account that <c>account</c> names by id or number; without it the root's.</summary>
-    /// <exception cref="AdminException">There is none.</exception>
+    /// <summary>Resolves the <c>account</c> parameter (an ID or number) to a canonical ID. Defaults to the root account.</summary>
+    /// <exception cref="AdminException">The account does not exist.</exception>
     public async ValueTask<string> GetIdAsync(AdminRequest request, CancellationToken cancellationToken)
         => request.Query("account") is not { } account ? options.Auth.AccessKey
             : await accounts.FindIdAsync(account, cancellationToken)
-                ?? throw new AdminException(AdminAnswer.NotFound($"There is no account {account}."));
+                ?? throw new AdminException(AdminAnswer.NotFound($"The account {account} does not exist."));
 }

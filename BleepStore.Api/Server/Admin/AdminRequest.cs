@@ -6,20 +6,18 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>A request to the admin API whose sender may make it.</summary>
-/// <param name="context">The request.</param>
-/// <param name="incoming">The same as the verifier read it.</param>
-/// <param name="payload">How the body proves itself.</param>
-/// <param name="caller">Who sent it, for the log.</param>
-/// <param name="argument">What the path names in the place of its variable segment; null where it has none.</param>
+/// <summary>An authenticated admin API request.</summary>
+/// <param name="incoming">The parsed request.</param>
+/// <param name="payload">How the body must be verified.</param>
+/// <param name="argument">The route parameter, or null if the route has none.</param>
 internal sealed class AdminRequest(HttpContext context, IncomingRequest incoming, PayloadMode payload, string caller, string? argument)
 {
     private const int MaxBodyBytes = 64 * 1024;
 
-    /// <summary>Who sent it: an access key, or the token.</summary>
+    /// <summary>The caller's access key, or "admin token".</summary>
     public string Caller { get; } = caller;
 
-    /// <summary>The variable segment of the path, decoded.</summary>
+    /// <summary>The decoded route parameter.</summary>
     public string Argument { get; } = argument ?? "";
 
     public CancellationToken Aborted => context.RequestAborted;
@@ -27,8 +25,8 @@ internal sealed class AdminRequest(HttpContext context, IncomingRequest incoming
     /// <summary>A query parameter, null when absent.</summary>
     public string? Query(string name) => incoming.Query[name];
 
-    /// <summary>The body as JSON: one object, no unknown or repeated names, nothing after it.</summary>
-    /// <exception cref="AdminException">It is something else, or too long.</exception>
+    /// <summary>Reads the body as one JSON object, rejecting unknown properties, duplicates and trailing data.</summary>
+    /// <exception cref="AdminException">The body is invalid or too large.</exception>
     public async ValueTask<T> ReadJsonAsync<T>(CancellationToken cancellationToken)
     {
         var bytes = await ReadBytesAsync(cancellationToken);
@@ -43,8 +41,8 @@ internal sealed class AdminRequest(HttpContext context, IncomingRequest incoming
         }
     }
 
-    /// <summary>The body as text, for documents that are kept as they were sent.</summary>
-    /// <exception cref="AdminException">It is no UTF-8, or too long.</exception>
+    /// <summary>Reads the body as text, for documents that are stored verbatim.</summary>
+    /// <exception cref="AdminException">The body is not UTF-8 or is too large.</exception>
     public async ValueTask<string> ReadTextAsync(CancellationToken cancellationToken)
     {
         var bytes = await ReadBytesAsync(cancellationToken);
@@ -64,11 +62,11 @@ internal sealed class AdminRequest(HttpContext context, IncomingRequest incoming
         return await body.ReadAllAsync(cancellationToken);
     }
 
-    // The exception's own message names types of this program, which help nobody who calls it.
+    // JsonException messages mention internal type names, which are meaningless to API clients.
     private static string Fault<T>(JsonException e)
     {
         var names = string.Join(", ", AdminAnswer.Json.GetTypeInfo(typeof(T)).Properties.Select(property => property.Name));
-        var place = e.Path is { Length: > 1 } path ? $"; what stands at {path} does not fit" : "";
-        return $"The body must be one JSON object, each name once, of: {names}{place}.";
+        var place = e.Path is { Length: > 1 } path ? $"; the error is at {path}" : "";
+        return $"The body must be one JSON object without duplicate properties. Allowed properties: {names}{place}.";
     }
 }

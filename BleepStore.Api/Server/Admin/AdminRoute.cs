@@ -1,15 +1,13 @@
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Answers one kind of admin request.</summary>
+/// <summary>Handles requests for one admin route.</summary>
 internal delegate ValueTask<AdminAnswer> AdminHandler(AdminRequest request, CancellationToken cancellationToken);
 
-/// <summary>One line of the admin API.</summary>
-/// <param name="Method">HTTP method.</param>
-/// <param name="Path">Path; <c>{}</c> stands for one segment of the caller's choice.</param>
-/// <param name="Handler">What answers.</param>
+/// <summary>An admin API route.</summary>
+/// <param name="Path">The path template, where <c>{}</c> matches one segment.</param>
 internal sealed record AdminRoute(string Method, string Path, AdminHandler Handler)
 {
-    /// <summary>True when the path is of this route; <paramref name="argument"/> is its variable segment, still encoded.</summary>
+    /// <summary>Matches a path against the template. <paramref name="argument"/> receives the route parameter, still percent-encoded.</summary>
     public bool Matches(string path, out string? argument)
     {
         argument = null;

@@ -4,7 +4,7 @@ using BleepStore.Cluster;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>The machines that serve this store together: <c>/admin/cluster</c>.</summary>
+/// <summary>Cluster status and membership routes under <c>/admin/cluster</c>.</summary>
 internal sealed class ClusterRoutes(OpenedStore store) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
@@ -45,7 +45,7 @@ internal sealed class ClusterRoutes(OpenedStore store) : IAdminRoutes
     {
         try
         {
-            return store.Cluster is { } cluster ? await answer(cluster) : AdminAnswer.NotFound("This server is in no cluster.");
+            return store.Cluster is { } cluster ? await answer(cluster) : AdminAnswer.NotFound("This server is not part of a cluster.");
         }
         catch (ClusterChangeException e)
         {
@@ -53,12 +53,12 @@ internal sealed class ClusterRoutes(OpenedStore store) : IAdminRoutes
         }
     }
 
-    /// <summary>A machine that is to take part.</summary>
+    /// <summary>A request to add a node.</summary>
     internal sealed record NewMachine(string Addr);
 
-    /// <summary>One that will, once it starts.</summary>
+    /// <summary>A node that has been added but not yet started.</summary>
     internal sealed record AddedMachine(string Addr, string State);
 
-    /// <summary>This machine's part in the consensus.</summary>
+    /// <summary>This node's Raft statistics.</summary>
     internal sealed record RaftStats(string State, ulong Term, ulong CommitIndex, ulong AppliedIndex, string? LeaderId, int NumPeers);
 }

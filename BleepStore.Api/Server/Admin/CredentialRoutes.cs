@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>The access keys: <c>/admin/credentials</c>. A secret is shown once, by the request that makes it.</summary>
+/// <summary>Access key routes under <c>/admin/credentials</c>. A secret is returned only when it is created.</summary>
 internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRoutes
 {
     private const int DefaultPageSize = 100;
@@ -89,7 +89,7 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
     private static bool IsUnfit(string? text)
         => text is not null && (string.IsNullOrWhiteSpace(text) || text.Length > MaxNameLength || text.Any(char.IsControl));
 
-    /// <summary>Whether an access key may be used.</summary>
+    /// <summary>A request to enable or disable an access key.</summary>
     internal sealed record NewStatus(bool Active);
 
     internal sealed record CreatedCredential(

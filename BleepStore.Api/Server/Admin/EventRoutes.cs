@@ -9,7 +9,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>How events are delivered, those that were given up, and a live stream: <c>/admin/events</c>.</summary>
+/// <summary>Delivery status, replay, dead-letter and live stream routes under <c>/admin/events</c>.</summary>
 internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings settings, DeliveryCounts counts, LiveEvents live, EventIntents intents, IMetadataStore metadata, TimeProvider time) : IAdminRoutes
 {
     private const int PageSize = 100;
@@ -40,7 +40,7 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
                 : new TargetView(target.Name, Delivered: 0, Refused: 0, Fault: null))]));
     }
 
-    /// <summary>Tells of each object of a bucket that was stored since a time, as if it had just been.</summary>
+    /// <summary>Publishes a new creation event for each object modified since the given time.</summary>
     private async ValueTask<AdminAnswer> ReplayAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var since = DateTimeOffset.MinValue;
@@ -60,7 +60,7 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
             var page = await metadata.ListObjectsAsync(bucket.BucketId, new ListQuery(request.Query("prefix") ?? "", Delimiter: "", after, PageSize), cancellationToken);
             if (intents.OfStore(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", bucket) is not { } intent)
             {
-                return AdminAnswer.Conflict("Nobody is told of objects in this bucket.");
+                return AdminAnswer.Conflict("No event target is configured for objects in this bucket.");
             }
 
             ImmutableArray<(string, long)> objects = [.. page.Objects.Where(record => record.LastModified >= since).Select(record => (record.Key, record.Order))];
@@ -91,13 +91,13 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
             letters.Length == limit ? PlaceOf(letters[^1]) : null));
     }
 
-    /// <summary>The letter of <c>?letter=</c>, or all there are; the answer says how many.</summary>
+    /// <summary>Resends or deletes one dead letter (<c>letter=</c>) or all of them, and returns the count.</summary>
     private async ValueTask<AdminAnswer> TakeAsync(AdminRequest request, bool sendsAgain, CancellationToken cancellationToken)
     {
         var named = ParsePlace(request.Query("letter"));
         if (named is null && request.Query("all") != "true")
         {
-            return AdminAnswer.BadRequest("Name a letter with letter=, or take all=true.");
+            return AdminAnswer.BadRequest("Specify a dead letter with letter=ID, or pass all=true.");
         }
 
         var taken = 0;
@@ -110,7 +110,7 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
             isMore = places.Length == MostPerRequest;
         }
 
-        // Only now: what is refused again must not be found and sent again by this very request.
+        // Rewind after the loop, or events that fail again could be resent repeatedly by this request.
         delivery.Rewind();
         return AdminAnswer.Ok(new TakenView(taken));
     }
@@ -122,14 +122,14 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
             : text.Split('.') is [var sequence, var ordinal]
                 && long.TryParse(sequence, NumberStyles.None, CultureInfo.InvariantCulture, out var first)
                 && int.TryParse(ordinal, NumberStyles.None, CultureInfo.InvariantCulture, out var second) ? (first, second)
-            : throw new AdminException(AdminAnswer.BadRequest("A letter is named by two numbers with a dot, as the list shows them."));
+            : throw new AdminException(AdminAnswer.BadRequest("Invalid dead letter ID. Use an ID from the dead-letter list, such as 42.0."));
 
-    /// <summary>How delivery goes.</summary>
-    /// <param name="Pending">Events that wait.</param>
-    /// <param name="DeadLetters">Events that were given up.</param>
-    /// <param name="OldestAt">When the oldest event that waits happened.</param>
-    /// <param name="IsFull">True while changes that have to be told are refused.</param>
-    /// <param name="Targets">Each target since the start.</param>
+    /// <summary>The event delivery status.</summary>
+    /// <param name="Pending">The number of events awaiting delivery.</param>
+    /// <param name="DeadLetters">The number of dead-lettered events.</param>
+    /// <param name="OldestAt">The time of the oldest pending event.</param>
+    /// <param name="IsFull">True while writes that generate events are rejected.</param>
+    /// <param name="Targets">Per-target counts since startup.</param>
     internal sealed record EventsView(long Pending, long DeadLetters, DateTimeOffset? OldestAt, bool IsFull, ImmutableArray<TargetView> Targets);
 
     internal sealed record TargetView(string Name, long Delivered, long Refused, string? Fault);

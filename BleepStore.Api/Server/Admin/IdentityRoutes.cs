@@ -8,8 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Server.Admin;
 
 /// <summary>
-/// The users and groups of accounts: <c>/admin/users</c>, <c>/admin/groups</c>, <c>/admin/accounts</c>. An account is named by <c>account</c>, its
-/// canonical id or number; without it the root's is meant.
+/// Routes under <c>/admin/users</c>, <c>/admin/groups</c> and <c>/admin/accounts</c>. The <c>account</c> parameter takes a canonical ID or account
+/// number and defaults to the root account.
 /// </summary>
 internal sealed class IdentityRoutes(IMetadataStore metadata, CredentialStore credentials, AdminAccounts accounts, TimeProvider time) : IAdminRoutes
 {
@@ -104,7 +104,7 @@ internal sealed class IdentityRoutes(IMetadataStore metadata, CredentialStore cr
         return status == IdentityStatus.Done ? AdminAnswer.NoContent : AdminIdentity.Refuse(status, kind, request.Argument);
     }
 
-    /// <summary>Takes away all that belongs to an identity, so that it can be deleted; the answer is what forbids it, or null.</summary>
+    /// <summary>Removes an identity's keys, policies and group memberships. Returns a conflict message, or null on success.</summary>
     private async ValueTask<string?> StripAsync(IdentityRecord identity, CancellationToken cancellationToken)
     {
         foreach (var accessKey in identity.AccessKeys)
@@ -161,7 +161,7 @@ internal sealed class IdentityRoutes(IMetadataStore metadata, CredentialStore cr
         => metadata.ExecuteAsync(
             new ChangeIdentity { Time = time.GetUtcNow(), AccountId = account, Kind = kind, Name = name, Change = change }, cancellationToken);
 
-    /// <summary>The user or group that a request asks for.</summary>
+    /// <summary>A request to create a user or group.</summary>
     internal sealed record NewIdentity(string Name, string? Path = null);
 
     internal sealed record AccountView(string Id, string Number, string DisplayName, string? Email);

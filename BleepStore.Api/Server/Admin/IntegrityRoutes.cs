@@ -3,7 +3,7 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>The checks of the running server: <c>/admin/scrub</c> and <c>/admin/fsck</c>. POST starts one, GET shows it, DELETE stops it.</summary>
+/// <summary>The <c>/admin/scrub</c> and <c>/admin/fsck</c> routes. POST starts a check, GET returns its status, and DELETE stops it.</summary>
 internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions options) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
@@ -21,7 +21,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         var rate = options.Rate;
         if (request.Query("rate") is { } text && !ByteSizes.TryParse(text, out rate))
         {
-            return ValueTask.FromResult(AdminAnswer.BadRequest("rate must be a number of bytes a second, such as 50MiB; 0 for no bound."));
+            return ValueTask.FromResult(AdminAnswer.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for unlimited."));
         }
 
         var started = checks.TryStartScrub(rate, Flag(request, "checksums"), Flag(request, "restart"));
@@ -55,10 +55,10 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
 
     internal static object View(CheckRun? run) => run is null ? new IdleView("idle") : CheckJson.View(run);
 
-    /// <summary>The scrub as it is shown.</summary>
-    /// <param name="Scrub">The check, or that there is none.</param>
-    /// <param name="ScrubbedUpTo">Where the next one goes on after this one was stopped.</param>
-    /// <param name="LastScrubbed">When one last came to its end.</param>
+    /// <summary>The scrub status response.</summary>
+    /// <param name="Scrub">The current or last run, or an idle state.</param>
+    /// <param name="ScrubbedUpTo">The blob after which an interrupted scrub resumes.</param>
+    /// <param name="LastScrubbed">The time of the last completed scrub.</param>
     internal sealed record ScrubView(object Scrub, string? ScrubbedUpTo, DateTimeOffset? LastScrubbed);
 
     internal sealed record IdleView(string State);

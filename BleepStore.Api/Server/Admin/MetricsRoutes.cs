@@ -2,7 +2,7 @@ using BleepStore.Api.Server.Observability.Metrics;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>What <c>/metrics</c> shows, as JSON for whoever may administer the server from wherever they are: <c>/admin/metrics</c>.</summary>
+/// <summary>Serves the metrics as JSON at <c>/admin/metrics</c>.</summary>
 internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/metrics", GetAsync)];
@@ -24,21 +24,21 @@ internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges
         },
         SumSeries sum => new SeriesView(series.Labels, sum.Value),
         LastValueSeries last => new SeriesView(series.Labels, double.IsFinite(last.Value) ? last.Value : null),
-        _ => throw new InvalidOperationException($"A series of an unknown kind: {series.GetType().Name}."),
+        _ => throw new InvalidOperationException($"Unknown series type: {series.GetType().Name}."),
     };
 
-    /// <summary>All families by their names.</summary>
+    /// <summary>Metric series, keyed by family name.</summary>
     internal sealed record MetricsView(Dictionary<string, SeriesView[]> Metrics);
 
     /// <summary>One series.</summary>
-    /// <param name="Labels">As Prometheus writes them, <c>method="GET",status="200"</c>.</param>
-    /// <param name="Value">The value, or the sum of a histogram; null for none that is a number.</param>
+    /// <param name="Labels">Labels in Prometheus syntax, such as <c>method="GET",status="200"</c>.</param>
+    /// <param name="Value">The value or histogram sum, or null if it is not finite.</param>
     internal sealed record SeriesView(string Labels, double? Value)
     {
         /// <summary>Upper bounds of a histogram.</summary>
         public double[]? Bounds { get; init; }
 
-        /// <summary>How many values are in each, and in the last one beyond them.</summary>
+        /// <summary>The count per bucket. The last entry is the overflow bucket.</summary>
         public long[]? Counts { get; init; }
     }
 }

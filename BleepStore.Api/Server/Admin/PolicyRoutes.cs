@@ -7,10 +7,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>
-/// The policies of users and groups: <c>/admin/users/{}/policies</c> with a name and a document, and <c>…/attachments</c> with the ARN of a
-/// managed policy.
-/// </summary>
+/// <summary>Routes for the inline policies (<c>/policies</c>) and managed policies (<c>/attachments</c>) of users and groups.</summary>
 internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accounts, TimeProvider time) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes => [.. RoutesOf("/admin/users/{}", Holder.User), .. RoutesOf("/admin/groups/{}", Holder.Group)];

@@ -3,7 +3,7 @@ using BleepStore.Api.Server.RootKeys;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>The root key: <c>/admin/root-key</c> tells which one is in use, <c>/admin/root-key/rotate</c> replaces it.</summary>
+/// <summary>Routes under <c>/admin/root-key</c> that identify and rotate the root key.</summary>
 internal sealed class RootKeyRoutes(RootKey rootKey, RootKeyRotation rotation) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
@@ -16,7 +16,7 @@ internal sealed class RootKeyRoutes(RootKey rootKey, RootKeyRotation rotation) :
     {
         try
         {
-            // Once begun it goes on to its end, also when whoever asked goes away.
+            // Rotation must run to completion even if the client disconnects.
             return AdminAnswer.Ok(View(await rotation.RotateAsync(CancellationToken.None)));
         }
         catch (RootKeyException e)

@@ -4,7 +4,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>What the process is and how it is configured: <c>/admin/status</c> and <c>/admin/config</c>.</summary>
+/// <summary>The <c>/admin/status</c> and <c>/admin/config</c> routes.</summary>
 internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options, DrainState drain, TimeProvider time) : IAdminRoutes
 {
     private const string Redacted = "REDACTED";

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>How a write ended that was answered when it was accepted: <c>/admin/tasks/{id}</c>.</summary>
+/// <summary>Reports the outcome of an asynchronous write at <c>/admin/tasks/{id}</c>.</summary>
 internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/tasks/{}", ShowAsync)];

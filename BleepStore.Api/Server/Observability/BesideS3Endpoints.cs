@@ -8,20 +8,18 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.Server.Observability;
 
 /// <summary>
-/// What the S3 listener answers beside S3: unsigned, path-style GETs of a few exact paths, and of <c>/</c> by a browser. Everything else is S3's, so that no bucket name
-/// is reserved: a signed request for a bucket called <c>docs</c> gets that bucket.
+/// Serves health, metrics, API documentation and the welcome page on the S3 listener. Only unsigned, path-style GET and HEAD requests match, so no
+/// bucket name is reserved: a signed request for <c>/docs</c> goes to the bucket with that name.
 /// </summary>
-/// <param name="health">Answers the health paths.</param>
-/// <param name="metrics">Answers <c>/metrics</c>; null when metrics are off.</param>
-/// <param name="documents">Answers <c>/docs</c> and <c>/openapi.json</c>.</param>
-/// <param name="region">The region that clients name.</param>
+/// <param name="metrics">The metrics endpoint, or null if metrics are disabled.</param>
+/// <param name="region">The region shown on the welcome page.</param>
 /// <param name="hostNamesBucket">Whether a Host header names a bucket in virtual-host style.</param>
-/// <param name="findConsole">The web console for who asks; null where there is none.</param>
+/// <param name="findConsole">Returns the console URL for a request, or null if the console is unavailable.</param>
 internal sealed class BesideS3Endpoints(
     HealthEndpoints health, MetricsEndpoint? metrics, ApiDocumentEndpoints documents, string region, Func<string, bool> hostNamesBucket,
     Func<HttpRequest, string?> findConsole)
 {
-    // A request with one of these is S3's even when it is not signed: GET /docs?list-type=2 lists a public bucket called docs.
+    // These parameters identify an S3 request even if it is unsigned. For example, GET /docs?list-type=2 lists a public bucket.
     private static readonly FrozenSet<string> S3Parameters =
         S3Operations.All
             .SelectMany(route => route.Definition.Query.Concat(route.Definition.OptionalQuery))
@@ -30,7 +28,7 @@ internal sealed class BesideS3Endpoints(
             .Concat(["AWSAccessKeyId", "Signature", "Expires", "x-id"])
             .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Answers the request when it is ours; false leaves it untouched for S3.</summary>
+    /// <summary>Handles the request if it matches a system endpoint. Otherwise, returns false without changing it.</summary>
     public ValueTask<bool> TryAnswerAsync(HttpContext context)
     {
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.AsSpan();
@@ -66,7 +64,7 @@ internal sealed class BesideS3Endpoints(
         && IsUnsigned(request)
         && !hostNamesBucket(request.Headers.Host.ToString());
 
-    // A bearer token is no S3 signature; it is how a scraper shows the admin token.
+    // A bearer token is not an S3 signature. Scrapers use it to send the admin token.
     private static bool IsUnsigned(HttpRequest request)
         => (request.Headers.Authorization.Count == 0 || request.Headers.Authorization.ToString().StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase))
         && !request.Query.Keys.Any(name => S3Parameters.Contains(name) || name.StartsWith("X-Amz-", StringComparison.OrdinalIgnoreCase));

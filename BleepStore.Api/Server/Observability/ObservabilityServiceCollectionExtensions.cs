@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace BleepStore.Api.Server.Observability;
 
-/// <summary>What of the server can be seen from outside, as configured.</summary>
+/// <summary>Settings for metrics, health checks and access logging.</summary>
 /// <param name="Metrics"><c>observability.metrics</c>.</param>
 /// <param name="MetricsPublic"><c>observability.metrics_public</c>.</param>
 /// <param name="HealthCheck"><c>observability.health_check</c>.</param>
@@ -18,14 +18,14 @@ namespace BleepStore.Api.Server.Observability;
 internal sealed record ObservabilitySettings(
     bool Metrics = true, bool MetricsPublic = false, bool HealthCheck = true, bool AccessLog = true, string? AdminToken = null, string Region = "us-east-1");
 
-/// <summary>Registers what makes the server seen from outside: metrics, access log, health, API document.</summary>
+/// <summary>Registers metrics, access logging, health checks and the OpenAPI document.</summary>
 internal static class ObservabilityServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds <see cref="BesideS3Endpoints"/> and the <see cref="IRequestObserver"/>s. Needs from others: <c>IMetadataStore</c>, <c>IObjectStorage</c>,
+    /// Adds <see cref="BesideS3Endpoints"/> and the request observers. The caller must register <c>IMetadataStore</c>, <c>IObjectStorage</c>,
     /// <c>S3RequestParser</c>, <c>DamageCounts</c>, <c>IntegrityChecks</c>, <c>TimeProvider</c> and logging.
     /// </summary>
-    /// <param name="isReady">Finds the answer to <c>/readyz</c>: whether this node can answer S3 now.</param>
+    /// <param name="isReady">Creates the readiness callback used by <c>/readyz</c>.</param>
     public static IServiceCollection AddObservability(
         this IServiceCollection services, ObservabilitySettings settings, Func<IServiceProvider, Func<bool>> isReady)
     {
@@ -69,7 +69,7 @@ internal static class ObservabilityServiceCollectionExtensions
         services.AddSingleton<IAdminRoutes, MetricsRoutes>();
         services.AddSingleton(provider =>
         {
-            // Nobody else asks for them: they are there to be listened to.
+            // Nothing depends on these services, so resolve them here to register their instruments.
             _ = provider.GetRequiredService<ProcessInstruments>();
             _ = provider.GetRequiredService<IntegrityGauges>();
             _ = provider.GetRequiredService<LifecycleGauges>();

@@ -3,7 +3,7 @@ using BleepStore.Api.Maintenance.Events;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>Shows how events are delivered.</summary>
+/// <summary>Publishes event delivery metrics.</summary>
 internal sealed class EventGauges
 {
     public EventGauges(StoreInstruments instruments, EventDelivery? delivery = null, DeliveryCounts? counts = null)
@@ -14,15 +14,15 @@ internal sealed class EventGauges
         }
 
         var meter = instruments.Meter;
-        meter.CreateObservableGauge("bleepstore_queue_pending", () => delivery.Waiting.Events, description: "Events that wait for their target.");
-        meter.CreateObservableGauge("bleepstore_queue_dead_letter", () => delivery.Waiting.DeadLetters, description: "Events that their target did not take.");
-        meter.CreateObservableCounter("bleepstore_queue_published_total", () => Read(counts, target => target.Delivered), description: "Events that their target acknowledged.");
-        meter.CreateObservableCounter("bleepstore_queue_failed_total", () => Read(counts, target => target.Refused), description: "Times that a target refused an event.");
+        meter.CreateObservableGauge("bleepstore_queue_pending", () => delivery.Waiting.Events, description: "Events awaiting delivery.");
+        meter.CreateObservableGauge("bleepstore_queue_dead_letter", () => delivery.Waiting.DeadLetters, description: "Events in the dead-letter queue.");
+        meter.CreateObservableCounter("bleepstore_queue_published_total", () => Read(counts, target => target.Delivered), description: "Events acknowledged by the target.");
+        meter.CreateObservableCounter("bleepstore_queue_failed_total", () => Read(counts, target => target.Refused), description: "Delivery attempts rejected by the target.");
         meter.CreateObservableCounter(
             "bleepstore_queue_latency_seconds_total",
             () => Read(counts, target => target.Latency.TotalSeconds),
             "s",
-            "Time from events to their acknowledgement, summed: divided by the events published it is the mean.");
+            "Total time from event creation to acknowledgment. Divide by published events for the mean latency.");
     }
 
     private static IEnumerable<Measurement<T>> Read<T>(DeliveryCounts counts, Func<TargetCounts, T> select)

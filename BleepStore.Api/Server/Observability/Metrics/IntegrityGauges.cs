@@ -4,7 +4,7 @@ using BleepStore.Api.Rules.Content;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>Shows damaged bytes that were come upon, and how far the scrub is.</summary>
+/// <summary>Publishes corruption and scrub metrics.</summary>
 internal sealed class IntegrityGauges
 {
     private static readonly (DamageSource Source, string Label)[] Sources =
@@ -15,7 +15,7 @@ internal sealed class IntegrityGauges
         instruments.Meter.CreateObservableCounter(
             "bleepstore_corrupt_blobs_total",
             () => Sources.Select(source => new Measurement<long>(damage.Of(source.Source), new KeyValuePair<string, object?>("source", source.Label))),
-            description: "How often damaged or missing bytes were come upon, by what came upon them.");
+            description: "Corrupt or missing blobs detected, by source.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_running",
             () => checks.Scrub.Run is { State: CheckState.Running } ? 1 : 0,
@@ -27,10 +27,10 @@ internal sealed class IntegrityGauges
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_damaged_blobs",
             () => checks.Scrub.Run?.Tally().Damaged ?? 0,
-            description: "Damaged blobs that the running or last scrub found.");
+            description: "Corrupt blobs found by the current or last scrub.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_last_completed_timestamp_seconds",
             () => checks.LastScrubbed is { } at ? [new Measurement<double>(at.ToUnixTimeMilliseconds() / 1000.0)] : Array.Empty<Measurement<double>>(),
-            description: "When a scrub last came to its end, since the start.");
+            description: "Unix time of the last scrub completed since startup.");
     }
 }

@@ -3,7 +3,7 @@ using BleepStore.Api.Maintenance.Lifecycle;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>Shows what lifecycle rules did.</summary>
+/// <summary>Publishes lifecycle metrics.</summary>
 internal sealed class LifecycleGauges
 {
     private static readonly (LifecycleAction Action, string Label)[] Actions =
@@ -16,5 +16,5 @@ internal sealed class LifecycleGauges
         => instruments.Meter.CreateObservableCounter(
             "bleepstore_lifecycle_actions_total",
             () => Actions.Select(action => new Measurement<long>(counts.Of(action.Action), new KeyValuePair<string, object?>("action", action.Label))),
-            description: "What lifecycle rules did with objects, versions, delete markers and uploads.");
+            description: "Lifecycle actions applied to objects, versions, delete markers and uploads.");
 }

@@ -5,7 +5,7 @@ using System.Text;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>What a metric is to Prometheus.</summary>
+/// <summary>A Prometheus metric type.</summary>
 internal enum MetricKind
 {
     Counter,
@@ -16,10 +16,10 @@ internal enum MetricKind
 /// <summary>One instrument and its series. Finding a known series allocates nothing.</summary>
 internal sealed class MetricFamily
 {
-    /// <summary>No more series than this: a label that turned out unbounded costs neither memory nor the scraper.</summary>
+    /// <summary>A cardinality limit that protects memory and the scraper from unbounded labels.</summary>
     internal const int MaxSeries = 2000;
 
-    // The runtime publishes these two levels as counters; a scraper that takes them for counters sees a restart whenever they fall.
+    // The runtime publishes these gauges as counters, so a scraper would treat every decrease as a reset.
     private static readonly string[] MislabelledLevels = ["dotnet.thread_pool.thread.count", "dotnet.thread_pool.queue.length"];
 
     private const string OverflowLabels = "otel_metric_overflow=\"true\"";
@@ -41,20 +41,20 @@ internal sealed class MetricFamily
         Description = instrument.Description ?? "";
     }
 
-    /// <summary>Name as 0.0.4 shows it: with <c>_total</c> for counters.</summary>
+    /// <summary>The name in Prometheus text format 0.0.4, including <c>_total</c> for counters.</summary>
     public string Name { get; }
 
     public string Description { get; }
 
     public MetricKind Kind { get; }
 
-    /// <summary>True when values come by asking, so that a series that was not told of is gone.</summary>
+    /// <summary>True for observable instruments. Series that are not reported in a collection are omitted.</summary>
     public bool IsObserved { get; }
 
-    /// <summary>True for a gauge that is told of changes, not of values.</summary>
+    /// <summary>True for a gauge that records deltas instead of absolute values.</summary>
     public bool IsUpDown { get; }
 
-    /// <summary>Number of the running collection, for observed series.</summary>
+    /// <summary>The sequence number of the current collection.</summary>
     public long Collection { get; set; }
 
     public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
@@ -68,7 +68,7 @@ internal sealed class MetricFamily
         series.Record(value);
     }
 
-    /// <summary>The series to show, in the order of their labels.</summary>
+    /// <summary>Returns the series to export, sorted by label.</summary>
     public IEnumerable<MetricSeries> Series()
     {
         var all = _series.Values.Where(series => !IsObserved || series.SeenAt == Collection).OrderBy(series => series.Labels, StringComparer.Ordinal);
@@ -90,7 +90,7 @@ internal sealed class MetricFamily
     {
         MetricKind.Histogram => new HistogramSeries(labels, _boundaries),
 
-        // Observed counters and gauges tell their absolute value.
+        // Observable counters and gauges report absolute values.
         MetricKind.Counter when !IsObserved => new SumSeries(labels),
         MetricKind.Gauge when IsUpDown => new SumSeries(labels),
         _ => new LastValueSeries(labels),

@@ -1,19 +1,19 @@
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>One line of numbers: an instrument with one set of tags.</summary>
+/// <summary>A time series: one instrument with one set of tags.</summary>
 internal abstract class MetricSeries(string labels)
 {
     /// <summary>The tags as <c>a="x",b="y"</c>, escaped; empty without tags.</summary>
     public string Labels { get; } = labels;
 
-    /// <summary>Collection that last saw an observed series; those that are no longer observed are not shown.</summary>
+    /// <summary>The last collection in which this series was observed.</summary>
     public long SeenAt { get; set; }
 
-    /// <summary>Takes a measurement in. Thread safe, never blocks.</summary>
+    /// <summary>Records a measurement. Thread-safe and lock-free.</summary>
     public abstract void Record(double value);
 }
 
-/// <summary>A sum of what was added.</summary>
+/// <summary>A series that sums its measurements.</summary>
 internal sealed class SumSeries(string labels) : MetricSeries(labels)
 {
     private double _value;
@@ -22,7 +22,7 @@ internal sealed class SumSeries(string labels) : MetricSeries(labels)
 
     public override void Record(double value) => Add(ref _value, value);
 
-    /// <summary>Adds to a number that others add to as well.</summary>
+    /// <summary>Adds atomically.</summary>
     internal static void Add(ref double target, double value)
     {
         var seen = Volatile.Read(ref target);
@@ -49,7 +49,7 @@ internal sealed class LastValueSeries(string labels) : MetricSeries(labels)
     public override void Record(double value) => Volatile.Write(ref _value, value);
 }
 
-/// <summary>Counts of values by size.</summary>
+/// <summary>A series that counts measurements in histogram buckets.</summary>
 /// <param name="boundaries">Upper bounds, inclusive, ascending; the last bucket is unbounded.</param>
 internal sealed class HistogramSeries(string labels, double[] boundaries) : MetricSeries(labels)
 {
@@ -60,7 +60,7 @@ internal sealed class HistogramSeries(string labels, double[] boundaries) : Metr
 
     public double Sum => Volatile.Read(ref _sum);
 
-    /// <summary>Values in the bucket of that index alone.</summary>
+    /// <summary>Returns the non-cumulative count of a bucket.</summary>
     public long Count(int bucket) => Interlocked.Read(ref _counts[bucket]);
 
     public override void Record(double value)

@@ -7,12 +7,12 @@ using Microsoft.Net.Http.Headers;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>Who may read <c>/metrics</c>.</summary>
-/// <param name="IsPublic">Everybody (<c>observability.metrics_public</c>).</param>
-/// <param name="AdminToken">Whoever presents this bearer token; null for none.</param>
+/// <summary>Access settings for <c>/metrics</c>.</summary>
+/// <param name="IsPublic">Allows unauthenticated access (<c>observability.metrics_public</c>).</param>
+/// <param name="AdminToken">An optional bearer token that grants access.</param>
 internal sealed record MetricsAccess(bool IsPublic, string? AdminToken);
 
-/// <summary>Answers <c>/metrics</c>: to callers on this machine, to everybody where it is public, else to holders of the admin token.</summary>
+/// <summary>Serves <c>/metrics</c>. Remote callers need the admin token unless metrics are public.</summary>
 internal sealed class MetricsEndpoint(MetricsRegistry registry, StoreGauges gauges, MetricsAccess access)
 {
     private readonly byte[]? _tokenHash = string.IsNullOrEmpty(access.AdminToken) ? null : Hash(access.AdminToken);
@@ -41,7 +41,7 @@ internal sealed class MetricsEndpoint(MetricsRegistry registry, StoreGauges gaug
         await response.BodyWriter.WriteAsync(bytes.WrittenMemory, context.RequestAborted);
     }
 
-    /// <summary>True when the Accept header likes OpenMetrics (a version we write) better than plain text.</summary>
+    /// <summary>Returns true if the Accept header prefers a supported OpenMetrics version to plain text.</summary>
     internal static bool PrefersOpenMetrics(string accept)
     {
         if (!MediaTypeHeaderValue.TryParseList([accept], out var types))
@@ -69,7 +69,7 @@ internal sealed class MetricsEndpoint(MetricsRegistry registry, StoreGauges gaug
 
     private bool IsAllowed(HttpContext context) => access.IsPublic || IsLocal(context) || HasToken(context.Request.Headers.Authorization.ToString());
 
-    // Behind a proxy on this machine everybody comes from loopback, so that a forwarded request proves nothing.
+    // Behind a local proxy every request arrives from loopback, so forwarded requests never count as local.
     private static bool IsLocal(HttpContext context)
         => context.Connection.RemoteIpAddress is { } address
         && IPAddress.IsLoopback(address)

@@ -3,8 +3,8 @@ using System.Diagnostics.Metrics;
 namespace BleepStore.Api.Server.Observability.Metrics;
 
 /// <summary>
-/// Keeps the current value of every metric that <c>/metrics</c> shows. It hears the meters of one host (several may live in a process) and
-/// the runtime's. Where it does not exist nothing is recorded at all: an instrument without a listener costs one branch.
+/// Aggregates measurements for <c>/metrics</c> from the runtime and from one host's meters (a process may run several hosts). Without a listener,
+/// recording a measurement costs one branch.
 /// </summary>
 internal sealed class MetricsRegistry : IDisposable
 {
@@ -28,7 +28,7 @@ internal sealed class MetricsRegistry : IDisposable
         _listener.Start();
     }
 
-    /// <summary>Asks the observed instruments and hands over all families in the order of their names. One collection at a time.</summary>
+    /// <summary>Polls observable instruments and passes each family to the callback in name order. Calls are serialized.</summary>
     public void Collect(Action<MetricFamily> show)
     {
         lock (_lock)
@@ -45,7 +45,7 @@ internal sealed class MetricsRegistry : IDisposable
             }
             catch (AggregateException)
             {
-                // One instrument failed; the others are shown, it is not.
+                // Export the remaining instruments even if one fails.
             }
 
             foreach (var family in _families.Values)
@@ -71,7 +71,7 @@ internal sealed class MetricsRegistry : IDisposable
             isNew = _families.TryAdd(family.Name, family);
         }
 
-        // Outside the lock: the listener takes one of its own.
+        // Call outside the lock, because the listener takes its own lock.
         if (isNew)
         {
             listener.EnableMeasurementEvents(instrument, family);

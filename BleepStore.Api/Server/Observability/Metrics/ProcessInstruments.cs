@@ -4,15 +4,15 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>The process as Prometheus knows it: <c>process_*</c>. What the platform does not tell is left out.</summary>
+/// <summary>Publishes the standard Prometheus <c>process_*</c> metrics that the platform supports.</summary>
 internal sealed class ProcessInstruments
 {
-    /// <summary>A meter of its own: exporters that have process metrics of their own leave it out.</summary>
+    /// <summary>A separate meter, so exporters with their own process metrics can exclude it.</summary>
     public const string MeterName = "BleepStore.Process";
 
     private const string Descriptors = "/proc/self/fd";
 
-    // Asked for at the first look at the metrics: a server that nobody scrapes does without the library of processes.
+    // Lazy, so that System.Diagnostics.Process is not loaded until the first scrape.
     private readonly Lazy<double> _startSeconds = new(StartSeconds);
 
     public ProcessInstruments(IMeterFactory meters)
@@ -24,7 +24,7 @@ internal sealed class ProcessInstruments
         Meter.CreateObservableGauge("process_virtual_memory_bytes", VirtualMemory, "By", "Virtual memory size.");
         Meter.CreateObservableGauge("process_start_time_seconds", () => _startSeconds.Value, "s", "Start time of the process since the Unix epoch.");
         Meter.CreateObservableGauge("process_open_fds", OpenDescriptors, description: "Open file descriptors.");
-        Meter.CreateObservableGauge("process_max_fds", MaxDescriptors, description: "Most file descriptors that may be open.");
+        Meter.CreateObservableGauge("process_max_fds", MaxDescriptors, description: "Maximum number of open file descriptors.");
     }
 
     public Meter Meter { get; }

@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>How an instrument is called in Prometheus: OpenTelemetry's rules for units and counters; our own names pass unchanged.</summary>
+/// <summary>Converts instrument names using OpenTelemetry's Prometheus naming rules. BleepStore's own names are unchanged.</summary>
 internal static class PrometheusName
 {
     public static string Of(string instrument, string? unit, MetricKind kind)
@@ -12,7 +12,7 @@ internal static class PrometheusName
             name = name[..^"_total".Length];
         }
 
-        // A name of ours may say bytes in another place: bleepstore_bytes_sent_total.
+        // The unit may already appear mid-name, as in bleepstore_bytes_sent_total.
         var suffix = unit switch
         {
             "s" => "seconds",

@@ -5,9 +5,9 @@ using System.Text;
 namespace BleepStore.Api.Server.Observability.Metrics;
 
 /// <summary>
-/// Writes metrics as Prometheus text 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/) or
-/// OpenMetrics 1.0 (https://prometheus.io/docs/specs/om/open_metrics_spec/). OpenTelemetry's exporter is a beta, renames metrics, and needs its SDK in
-/// every process: 190 ms of processor time at the start and 13 MB when idle.
+/// Writes Prometheus text 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/) or OpenMetrics 1.0
+/// (https://prometheus.io/docs/specs/om/open_metrics_spec/). The OpenTelemetry exporter is not used because it is in beta, renames metrics, and adds
+/// 190 ms of startup CPU time and 13 MB of idle memory.
 /// </summary>
 internal sealed class PrometheusText(IBufferWriter<byte> output, bool isOpenMetrics)
 {
@@ -42,7 +42,7 @@ internal sealed class PrometheusText(IBufferWriter<byte> output, bool isOpenMetr
         }
     }
 
-    /// <summary>Ends the exposition; OpenMetrics readers refuse one without its end.</summary>
+    /// <summary>Writes the EOF marker that OpenMetrics requires.</summary>
     public void End()
     {
         if (isOpenMetrics)
@@ -53,7 +53,7 @@ internal sealed class PrometheusText(IBufferWriter<byte> output, bool isOpenMetr
 
     private void WriteHead(MetricFamily family)
     {
-        // OpenMetrics calls a counter's family by its name without the suffix that its samples have.
+        // In OpenMetrics, a counter's family name omits the _total suffix.
         var name = isOpenMetrics && family.Kind is MetricKind.Counter ? family.Name[..^"_total".Length] : family.Name;
         if (family.Description.Length > 0)
         {
@@ -96,7 +96,7 @@ internal sealed class PrometheusText(IBufferWriter<byte> output, bool isOpenMetr
         Append(" ", Number(value), "\n");
     }
 
-    // OpenMetrics wants one spelling of a bound, so that series of different writers join: whole numbers with a fraction.
+    // OpenMetrics requires canonical bucket bounds, such as 1.0 instead of 1.
     private string Bound(double value)
     {
         var number = Number(value);

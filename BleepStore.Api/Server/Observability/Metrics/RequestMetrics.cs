@@ -3,7 +3,7 @@ using BleepStore.Api.Pipeline;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>Counts every finished S3 request. Allocates nothing, whatever is recorded.</summary>
+/// <summary>Records metrics for each completed S3 request without allocating.</summary>
 internal sealed class RequestMetrics(StoreInstruments instruments) : IRequestObserver
 {
     private static readonly string[] Statuses =

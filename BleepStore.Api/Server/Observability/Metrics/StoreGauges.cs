@@ -4,8 +4,8 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Server.Observability.Metrics;
 
 /// <summary>
-/// Shows how many buckets and objects there are. Instruments are read synchronously and the store is not, so the last known counters are
-/// shown and refreshed beside: by a scrape before it reads, otherwise by a reading that finds them old.
+/// Publishes bucket and object counts. Instrument callbacks are synchronous, so they return cached counts. The cache is refreshed before each scrape,
+/// or in the background when stale.
 /// </summary>
 internal sealed partial class StoreGauges
 {
@@ -29,7 +29,7 @@ internal sealed partial class StoreGauges
         instruments.Meter.CreateObservableGauge("bleepstore_buckets_total", () => Read(counters => counters.Buckets), description: "Buckets in the store.");
     }
 
-    /// <summary>Asks the store unless it was asked within the last second; returns within two seconds in any case.</summary>
+    /// <summary>Refreshes counts that are more than one second old, waiting at most two seconds.</summary>
     public async Task RefreshAsync(CancellationToken cancellationToken)
     {
         try
@@ -38,7 +38,7 @@ internal sealed partial class StoreGauges
         }
         catch (TimeoutException)
         {
-            // The last known counters are shown; a scrape never waits for a store that hangs.
+            // Use the cached counts so that an unresponsive store cannot block a scrape.
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed partial class StoreGauges
         }
         catch (Exception e)
         {
-            // Unknown is not shown as a number.
+            // Omit the metrics when their values are unknown.
             _counters = null;
             Log.CountFailed(_logger, e);
         }
@@ -79,7 +79,7 @@ internal sealed partial class StoreGauges
 
     private static partial class Log
     {
-        [LoggerMessage(3101, LogLevel.Warning, "The store's objects could not be counted for the metrics")]
+        [LoggerMessage(3101, LogLevel.Warning, "Failed to read object counts for metrics")]
         public static partial void CountFailed(ILogger logger, Exception exception);
     }
 }

@@ -2,13 +2,12 @@ using System.Diagnostics.Metrics;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>The server's own instruments. An instrument bears the very name that /metrics shows: the names are an interface.</summary>
+/// <summary>The server's request instruments. Their names appear unchanged in <c>/metrics</c> and must remain stable.</summary>
 internal sealed class StoreInstruments
 {
-    /// <summary>Name of the meter, for exporters of every kind.</summary>
     public const string MeterName = "BleepStore";
 
-    // What Prometheus' own client libraries use for durations in seconds.
+    // The default duration buckets of the Prometheus client libraries, in seconds.
     private static readonly double[] DurationBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
     // Powers of four from 256 bytes to 1 GiB, then S3's limit of a single PUT.
@@ -18,26 +17,26 @@ internal sealed class StoreInstruments
     public StoreInstruments(IMeterFactory meters)
     {
         Meter = meters.Create(MeterName);
-        HttpRequests = Meter.CreateCounter<long>("bleepstore_http_requests_total", description: "HTTP requests answered on the S3 listener.");
+        HttpRequests = Meter.CreateCounter<long>("bleepstore_http_requests_total", description: "HTTP requests handled on the S3 listener.");
         HttpDuration = Meter.CreateHistogram(
             "bleepstore_http_request_duration_seconds",
             "s",
-            "Time from the head of a request to the end of its answer.",
+            "Time from receiving the request headers to completing the response.",
             tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBoundaries });
         HttpRequestSize = Meter.CreateHistogram(
             "bleepstore_http_request_size_bytes",
             "By",
-            "Bytes of request bodies.",
+            "Request body size in bytes.",
             tags: null,
             new InstrumentAdvice<long> { HistogramBucketBoundaries = SizeBoundaries });
         HttpResponseSize = Meter.CreateHistogram(
             "bleepstore_http_response_size_bytes",
             "By",
-            "Bytes of response bodies.",
+            "Response body size in bytes.",
             tags: null,
             new InstrumentAdvice<long> { HistogramBucketBoundaries = SizeBoundaries });
-        S3Operations = Meter.CreateCounter<long>("bleepstore_s3_operations_total", description: "S3 operations carried out or refused.");
+        S3Operations = Meter.CreateCounter<long>("bleepstore_s3_operations_total", description: "S3 operations handled, by operation and status.");
         BytesReceived = Meter.CreateCounter<long>("bleepstore_bytes_received_total", "By", "Bytes of request bodies received.");
         BytesSent = Meter.CreateCounter<long>("bleepstore_bytes_sent_total", "By", "Bytes of response bodies sent.");
     }

@@ -6,7 +6,7 @@ internal sealed class TagSet(ReadOnlySpan<KeyValuePair<string, object?>> tags)
     public KeyValuePair<string, object?>[] Tags { get; } = tags.ToArray();
 }
 
-/// <summary>Finds a series by the tags of a measurement without making an object of them.</summary>
+/// <summary>Looks up a series by a span of tags without allocating a key.</summary>
 internal sealed class TagSetComparer : IEqualityComparer<TagSet>, IAlternateEqualityComparer<ReadOnlySpan<KeyValuePair<string, object?>>, TagSet>
 {
     public static readonly TagSetComparer Instance = new();

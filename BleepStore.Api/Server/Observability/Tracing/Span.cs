@@ -3,7 +3,7 @@ using BleepStore.Api.Pipeline;
 
 namespace BleepStore.Api.Server.Observability.Tracing;
 
-/// <summary>Ends a child span when the work it stands for is done, and lets the caller go on under its own span meanwhile.</summary>
+/// <summary>Ends a child span when its task completes, and immediately restores the caller's current span.</summary>
 internal static class Span
 {
     public static ValueTask<T> EndAsync<T>(Activity? span, ValueTask<T> work)
@@ -13,7 +13,7 @@ internal static class Span
             return work;
         }
 
-        // Starting made the span current for the caller too, who may ask for more before this is done.
+        // Starting the span made it current. Restore the parent so that concurrent calls become siblings.
         Activity.Current = span.Parent;
         return AwaitAsync(span, work);
     }

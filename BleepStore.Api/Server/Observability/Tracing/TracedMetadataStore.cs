@@ -8,7 +8,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Observability.Tracing;
 
-/// <summary>Gives every query and command of a request its span; costs one branch when nobody collects spans.</summary>
+/// <summary>Adds a span to each metadata query and command. Costs one branch when tracing is disabled.</summary>
 internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
 {
     public string Engine => inner.Engine;

@@ -4,7 +4,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Observability.Tracing;
 
-/// <summary>Gives everything a request asks of its storage backend a span; costs one branch when nobody collects spans.</summary>
+/// <summary>Adds a span to each storage call made by a request. Costs one branch when tracing is disabled.</summary>
 internal sealed class TracedObjectStorage(IObjectStorage inner) : IObjectStorage
 {
     public string Name => inner.Name;
@@ -16,7 +16,7 @@ internal sealed class TracedObjectStorage(IObjectStorage inner) : IObjectStorage
     public ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
         => Span.EndAsync(Start("Write"), inner.WriteAsync(address, content, length, cancellationToken));
 
-    /// <summary>The span covers opening; the bytes flow while the answer is sent.</summary>
+    /// <summary>The span covers opening the blob, but not streaming its contents.</summary>
     public ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
         => Span.EndAsync(Start("Open"), inner.OpenAsync(blob, offset, length, cancellationToken));
 
