@@ -2,14 +2,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Keeps the list of access keys in the record of whom they belong to, for every command that changes one.</summary>
+/// <summary>Keeps each identity's list of access keys in sync with the credential rows.</summary>
 internal static class AccessKeyOwners
 {
-    /// <summary>Whose a credential is: the root of its account, or a user.</summary>
+    /// <summary>Returns the credential's owner: the account root or a user.</summary>
     public static (IdentityKind Kind, string Name) OwnerOf(CredentialRecord credential)
         => credential.IsAccountRoot ? (IdentityKind.AccountRoot, "") : (IdentityKind.User, credential.PrincipalId);
 
-    /// <summary>Adds the key to its owner's list; the owner is made where it is not there, with an id made of the key.</summary>
+    /// <summary>Adds the key to its owner's list. A missing owner is created with a deterministic id.</summary>
     public static void Add(IMetadataTransaction transaction, CredentialRecord credential, DateTimeOffset time)
     {
         var (kind, name) = OwnerOf(credential);
@@ -29,7 +29,7 @@ internal static class AccessKeyOwners
         }
     }
 
-    /// <summary>Takes the key from its owner's list.</summary>
+    /// <summary>Removes the key from its owner's list.</summary>
     public static void Remove(IMetadataTransaction transaction, CredentialRecord credential)
     {
         var (kind, name) = OwnerOf(credential);

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Makes a bucket, unless its name is taken.</summary>
+/// <summary>Creates a bucket unless the name is taken.</summary>
 public sealed record CreateBucket : MetadataCommand<WriteOutcome>
 {
     /// <summary>The bucket; its id is assigned by the store.</summary>
@@ -19,7 +19,7 @@ public sealed record CreateBucket : MetadataCommand<WriteOutcome>
         }
 
         var order = transaction.NextOrder(Time);
-        // Object lock is about versions: a bucket never has the one without the others.
+        // Object Lock requires versioning.
         var versioning = Bucket.ObjectLockEnabled ? VersioningState.Enabled : Bucket.Versioning;
         transaction.PutBucket(Bucket with { BucketId = transaction.NextBucketId(), CreatedAt = Time, Versioning = versioning });
         transaction.Tell(Event, Bucket.Name, order);
@@ -27,7 +27,7 @@ public sealed record CreateBucket : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>Removes an empty bucket; its open uploads go with it, as garbage.</summary>
+/// <summary>Deletes an empty bucket and queues its open uploads for garbage collection.</summary>
 public sealed record DeleteBucket : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
@@ -86,14 +86,14 @@ public sealed record SetBucketAcl : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>Turns versions of a bucket's objects on, or off for what is written from now on; there is no way back to never.</summary>
+/// <summary>Enables or suspends versioning. A bucket cannot return to the unversioned state.</summary>
 public sealed record SetBucketVersioning : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
     public required long BucketId { get; init; }
 
-    /// <summary>True to enable versions, false to suspend them.</summary>
+    /// <summary>True to enable versioning, false to suspend it.</summary>
     public required bool IsEnabled { get; init; }
 
     public EventIntent? Event { get; init; }

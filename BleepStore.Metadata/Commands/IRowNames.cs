@@ -1,8 +1,7 @@
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Rows that a command will surely read, named before it is applied: an engine whose rows are far away fetches those of many commands at once. One that is
-/// not named costs time and nothing else.
+/// Collects the rows that a command will read, so that a remote engine can prefetch them for a whole batch. Omitting a row affects only performance.
 /// </summary>
 internal interface IRowNames
 {

@@ -3,17 +3,17 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>One thing about an identity that <see cref="ChangeIdentity"/> changes, decided on the rows as they are then.</summary>
+/// <summary>A single change that <see cref="ChangeIdentity"/> applies to the current state of an identity.</summary>
 public abstract record IdentityChange
 {
-    /// <summary>The changed record, or why there is none. May write other rows once nothing can refuse any more.</summary>
+    /// <summary>Returns the updated record or a failure status. May write other rows only after all checks pass.</summary>
     internal abstract (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity);
 }
 
 /// <summary>Adds or replaces an inline policy.</summary>
-/// <param name="Policy">Its name.</param>
-/// <param name="Document">Its text.</param>
-/// <param name="Limit">How many characters all inline policies of the identity may have, white space not counted.</param>
+/// <param name="Policy">The policy name.</param>
+/// <param name="Document">The policy document.</param>
+/// <param name="Limit">The maximum total length of the identity's inline policies, excluding whitespace.</param>
 public sealed record SetInlinePolicy(string Policy, string Document, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -33,10 +33,10 @@ public sealed record RemoveInlinePolicy(string Policy) : IdentityChange
             : (IdentityStatus.PartMissing, identity);
 }
 
-/// <summary>Attaches a managed policy; one that is attached already stays so.</summary>
-/// <param name="Arn">Its ARN.</param>
-/// <param name="PolicyName">Its name where it is one of the account; null for one that every account has.</param>
-/// <param name="Limit">How many may be attached.</param>
+/// <summary>Attaches a managed policy. Succeeds if it is already attached.</summary>
+/// <param name="Arn">The policy ARN.</param>
+/// <param name="PolicyName">The name of a customer managed policy, or null for a built-in policy.</param>
+/// <param name="Limit">The maximum number of attached policies.</param>
 public sealed record AttachPolicy(string Arn, string? PolicyName, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -67,8 +67,8 @@ public sealed record AttachPolicy(string Arn, string? PolicyName, int Limit) : I
 }
 
 /// <summary>Detaches a managed policy.</summary>
-/// <param name="Arn">Its ARN.</param>
-/// <param name="PolicyName">Its name where it is one of the account; null for one that every account has.</param>
+/// <param name="Arn">The policy ARN.</param>
+/// <param name="PolicyName">The name of a customer managed policy, or null for a built-in policy.</param>
 public sealed record DetachPolicy(string Arn, string? PolicyName) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -87,7 +87,7 @@ public sealed record DetachPolicy(string Arn, string? PolicyName) : IdentityChan
     }
 }
 
-/// <summary>Makes a user a member of a group; one that is already stays so.</summary>
+/// <summary>Adds a user to a group. Succeeds if the user is already a member.</summary>
 public sealed record JoinGroup(string Group, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -112,7 +112,7 @@ public sealed record JoinGroup(string Group, int Limit) : IdentityChange
     }
 }
 
-/// <summary>Takes a user out of a group; nothing happens to one who is in none of that name.</summary>
+/// <summary>Removes a user from a group. Succeeds if the user is not a member.</summary>
 public sealed record LeaveGroup(string Group) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -132,14 +132,14 @@ public sealed record LeaveGroup(string Group) : IdentityChange
     }
 }
 
-/// <summary>Replaces the document of a role that says who may take it on.</summary>
+/// <summary>Replaces a role's trust policy.</summary>
 public sealed record SetDocument(string Document) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
         => (IdentityStatus.Done, identity with { Document = Document });
 }
 
-/// <summary>Replaces what describes a role; null leaves as it is.</summary>
+/// <summary>Updates a role's description and maximum session duration. Null values are left unchanged.</summary>
 public sealed record SetRoleSettings(string? Description, int? MaxSessionSeconds) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -150,7 +150,7 @@ public sealed record SetRoleSettings(string? Description, int? MaxSessionSeconds
         });
 }
 
-/// <summary>Adds tags, or replaces the values of those that are there.</summary>
+/// <summary>Adds tags, overwriting any with the same keys.</summary>
 public sealed record SetIdentityTags(ImmutableArray<KeyValuePair<string, string>> Tags, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -161,7 +161,7 @@ public sealed record SetIdentityTags(ImmutableArray<KeyValuePair<string, string>
     }
 }
 
-/// <summary>Removes tags; those that are not there do not matter.</summary>
+/// <summary>Removes tags, ignoring keys that do not exist.</summary>
 public sealed record RemoveIdentityTags(ImmutableArray<string> Names) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)

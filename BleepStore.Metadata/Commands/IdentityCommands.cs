@@ -2,12 +2,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Makes a user, group, role or managed policy, unless its name is taken.</summary>
+/// <summary>Creates a user, group, role or managed policy unless the name is taken.</summary>
 public sealed record CreateIdentity : MetadataCommand<IdentityStatus>
 {
     public required IdentityRecord Identity { get; init; }
 
-    /// <summary>How many of its kind the account may have with this one.</summary>
+    /// <summary>The maximum number of identities of this kind in the account.</summary>
     public int Limit { get; init; } = int.MaxValue;
 
     /// <inheritdoc/>
@@ -31,7 +31,7 @@ public sealed record CreateIdentity : MetadataCommand<IdentityStatus>
     }
 }
 
-/// <summary>Changes one thing about a user, group, role or managed policy.</summary>
+/// <summary>Applies an <see cref="IdentityChange"/> to a user, group, role or managed policy.</summary>
 public sealed record ChangeIdentity : MetadataCommand<IdentityStatus>
 {
     public required string AccountId { get; init; }
@@ -63,7 +63,7 @@ public sealed record ChangeIdentity : MetadataCommand<IdentityStatus>
     }
 }
 
-/// <summary>Gives a user or group another name or path; what belongs to it and what refers to it goes along.</summary>
+/// <summary>Changes the name or path of a user or group and updates all references to it.</summary>
 public sealed record RenameIdentity : MetadataCommand<IdentityStatus>
 {
     public required string AccountId { get; init; }
@@ -72,10 +72,10 @@ public sealed record RenameIdentity : MetadataCommand<IdentityStatus>
 
     public required string Name { get; init; }
 
-    /// <summary>The name from now on; may be the same.</summary>
+    /// <summary>The new name, which may equal the current one.</summary>
     public required string NewName { get; init; }
 
-    /// <summary>The path from now on; null to leave it.</summary>
+    /// <summary>The new path, or null to keep the current one.</summary>
     public string? NewPath { get; init; }
 
     /// <inheritdoc/>
@@ -117,7 +117,7 @@ public sealed record RenameIdentity : MetadataCommand<IdentityStatus>
     }
 }
 
-/// <summary>Removes a user, group, role or managed policy to which nothing belongs any more and nothing refers.</summary>
+/// <summary>Deletes a user, group, role or managed policy that has no attachments and no references.</summary>
 public sealed record DeleteIdentity : MetadataCommand<IdentityStatus>
 {
     public required string AccountId { get; init; }
@@ -148,12 +148,12 @@ public sealed record DeleteIdentity : MetadataCommand<IdentityStatus>
     }
 }
 
-/// <summary>Makes an access key for a user or account root that is there, as long as it has fewer than <see cref="Limit"/>.</summary>
+/// <summary>Creates an access key for an existing user or account root.</summary>
 public sealed record CreateAccessKey : MetadataCommand<IdentityStatus>
 {
     public required CredentialRecord Credential { get; init; }
 
-    /// <summary>How many the user may have with this one.</summary>
+    /// <summary>The maximum number of access keys for the owner.</summary>
     public int Limit { get; init; } = int.MaxValue;
 
     /// <inheritdoc/>
@@ -181,7 +181,7 @@ public sealed record CreateAccessKey : MetadataCommand<IdentityStatus>
     }
 }
 
-/// <summary>Replaces how the secret of an access key is wrapped, as long as it is still wrapped as it was when it was read.</summary>
+/// <summary>Replaces an access key's wrapped secret if it has not changed since it was read.</summary>
 public sealed record RewrapCredential : MetadataCommand<IdentityStatus>
 {
     public required string AccessKey { get; init; }

@@ -1,22 +1,22 @@
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>How a change of an identity ended; every status but <see cref="Done"/> has changed nothing.</summary>
+/// <summary>The result of an identity command. Only <see cref="Done"/> changes state.</summary>
 public enum IdentityStatus
 {
     Done = 0,
 
-    /// <summary>The identity that is to be changed is absent.</summary>
+    /// <summary>The identity does not exist.</summary>
     Missing = 1,
 
-    /// <summary>Another one of that name is there.</summary>
+    /// <summary>The name is already in use.</summary>
     Exists = 2,
 
-    /// <summary>Something still belongs to it or refers to it.</summary>
+    /// <summary>The identity still has attachments or references.</summary>
     InUse = 3,
 
-    /// <summary>One more would be too many.</summary>
+    /// <summary>The change would exceed a quota.</summary>
     LimitExceeded = 4,
 
-    /// <summary>What the change names beside the identity is absent: a group, a policy, a tag, an access key.</summary>
+    /// <summary>A referenced group, policy, tag or access key does not exist.</summary>
     PartMissing = 5,
 }

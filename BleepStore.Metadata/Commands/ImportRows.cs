@@ -4,17 +4,17 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>A row that another store's export brings.</summary>
-/// <param name="Bucket">Name of the bucket that it belongs to; empty for none.</param>
-/// <param name="Row">The row; bucket ids in it are the other store's.</param>
+/// <summary>A row from another store's export.</summary>
+/// <param name="Bucket">The name of the row's bucket, or empty if it has none.</param>
+/// <param name="Row">The row, with the source store's bucket ids.</param>
 public readonly record struct ImportedRow(string Bucket, SnapshotRow Row);
 
-/// <summary>Adds rows of another store to those that are there; the answer is how many were taken. What is there stays, unless the imported ones are to win.</summary>
+/// <summary>Merges rows from another store and returns the number imported.</summary>
 public sealed record ImportRows : MetadataCommand<int>
 {
     public required ImmutableArray<ImportedRow> Rows { get; init; }
 
-    /// <summary>True to put imported rows in the place of what is there.</summary>
+    /// <summary>True to overwrite existing rows; false to keep them.</summary>
     public bool Replaces { get; init; }
 
     /// <inheritdoc/>
@@ -102,7 +102,7 @@ public sealed record ImportRows : MetadataCommand<int>
             return false;
         }
 
-        // The newest row of a key says what stands there: only older ones may come beside it.
+        // The newest row determines a key's current state, so only older versions can be added without replacing it.
         if (newest is not null && version.Order > newest.Order)
         {
             if (!Replaces || newest.IsDeleteMarker || !isCurrent)

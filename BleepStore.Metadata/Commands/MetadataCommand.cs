@@ -1,39 +1,35 @@
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// A change of metadata that carries everything it needs: ids, times, preconditions. Deterministic: the same command on the same state
-/// has the same
-/// effect and outcome on every engine and every replica. Decides first and writes after: a refusal has written nothing.
+/// A self-contained metadata change that includes all ids, timestamps and preconditions. Commands are deterministic: the same command and state
+/// produce the same result on every engine and replica. All checks run before any write, so a rejected command changes nothing.
 /// </summary>
-/// <typeparam name="TResult">The outcome: what happened, never an exception for what a client can cause.</typeparam>
+/// <typeparam name="TResult">The result type. Client errors are reported through the result, never as exceptions.</typeparam>
 public abstract record MetadataCommand<TResult>
 {
-    /// <summary>When the node that made the command made it.</summary>
+    /// <summary>The creation time, from the originating node's clock.</summary>
     public required DateTimeOffset Time { get; init; }
 
-    /// <summary>Estimated bytes of rows it writes, for the bound on a batch.</summary>
+    /// <summary>The estimated number of bytes written, used to limit batch size.</summary>
     public virtual int SizeBytes => 512;
 
-    /// <summary>True when it changes so many rows that others must not wait for several like it.</summary>
+    /// <summary>Whether the command changes many rows. Large commands are scheduled so that they do not starve small ones.</summary>
     public virtual bool IsLarge => false;
 
-    /// <summary>
-    /// True when the command still runs while the store is out of space: it leads to fewer bytes, or is one of the few small writes
-    /// that a start needs.
-    /// </summary>
+    /// <summary>Whether the command may run when the store is out of space, because it frees space or is a small write needed for startup.</summary>
     public virtual bool FreesSpace => false;
 
-    /// <summary>Rows from which on a command is a large one.</summary>
+    /// <summary>The row count at which a command is considered large.</summary>
     protected const int ManyRows = 100;
 
-    /// <summary>Names rows that <see cref="Apply"/> will read.</summary>
+    /// <summary>Declares the rows that <see cref="Apply"/> will read, for prefetching.</summary>
     internal virtual void NameRows(IRowNames rows)
     {
     }
 
     /// <summary>
-    /// The same as several commands of about so many rows, where it is about many things that do not depend on each other: for databases that take few rows at
-    /// once. Null where it cannot be divided.
+    /// Splits the command into independent commands that each change about <paramref name="rows"/> rows, for databases with small transaction limits.
+    /// Returns null if it cannot be split.
     /// </summary>
     internal virtual CommandParts<TResult>? Divide(int rows) => null;
 

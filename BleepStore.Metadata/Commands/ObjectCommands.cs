@@ -3,12 +3,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Identity of a conditional write that its client may repeat; see <see cref="RememberedOperation"/>.</summary>
+/// <summary>The idempotency key of a conditional write that a client may retry. See <see cref="RememberedOperation"/>.</summary>
 /// <param name="Id">Hash of access key, operation, bucket id, key and invocation id.</param>
 /// <param name="Fingerprint">Hash of payload digest and conditions.</param>
 public sealed record RetryIdentity(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Fingerprint)
 {
-    /// <summary>How long an answer is remembered, by command time.</summary>
+    /// <summary>How long the result is retained, measured in command time.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(15);
 }
 
@@ -25,7 +25,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
     /// <summary>The bytes of the object's <see cref="SegmentKind.Inline"/> segment; empty when it has none.</summary>
     public ReadOnlyMemory<byte> InlineBody { get; init; }
 
-    /// <summary>Random where the bucket has versions; goes into the version id.</summary>
+    /// <summary>A random value used to generate the version id in a versioned bucket.</summary>
     public long VersionSalt { get; init; }
 
     public WriteCondition Condition { get; init; } = WriteCondition.None;
@@ -60,7 +60,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
         if (Retry is not null && transaction.FindOperation(Retry.Id) is { } remembered
             && remembered.Fingerprint.Span.SequenceEqual(Retry.Fingerprint.Span))
         {
-            // The first attempt's bytes are the object's; this attempt's are garbage, unless it is the very same command once more.
+            // The object keeps the first attempt's data. This attempt's blobs are garbage unless the same command is being replayed.
             foreach (var segment in Object.Segments)
             {
                 if (segment.Kind != SegmentKind.Inline && transaction.FindBlobOwner(segment.BlobId) is null)
@@ -93,8 +93,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>
-/// Asks whether a conditional write was carried out before: only then is its body worth reading although its condition does not hold any more.
-/// Changes nothing.
+/// Checks whether a conditional write has already succeeded. If so, the retry's body must be read even though the condition now fails. Read-only.
 /// </summary>
 public sealed record RecallOperation : MetadataCommand<bool>
 {
@@ -117,12 +116,12 @@ public sealed record SetObjectAcl : MetadataCommand<WriteOutcome>
 
     public required string Key { get; init; }
 
-    /// <summary>The version whose list it is; null for the current object.</summary>
+    /// <summary>The version to update, or null for the current object.</summary>
     public string? VersionId { get; init; }
 
     public required AccessControlList Acl { get; init; }
 
-    /// <summary>Only if it is the version of this order, which the request was authorised against; null for whatever stands there.</summary>
+    /// <summary>The required order of the version, which ties the change to the version that was authorized. Null skips the check.</summary>
     public long? ObjectOrder { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -132,7 +131,7 @@ public sealed record SetObjectAcl : MetadataCommand<WriteOutcome>
         => ObjectChange.Apply(transaction, this, Bucket, BucketId, (Key, VersionId), ObjectOrder, Event, current => current with { Acl = Acl });
 }
 
-/// <summary>Replaces the tags of an object; none removes them.</summary>
+/// <summary>Replaces an object's tags. An empty list removes them.</summary>
 public sealed record SetObjectTags : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
@@ -141,12 +140,12 @@ public sealed record SetObjectTags : MetadataCommand<WriteOutcome>
 
     public required string Key { get; init; }
 
-    /// <summary>The version whose tags they are; null for the current object.</summary>
+    /// <summary>The version to update, or null for the current object.</summary>
     public string? VersionId { get; init; }
 
     public required ImmutableArray<KeyValuePair<string, string>> Tags { get; init; }
 
-    /// <summary>Only if it is the version of this order, which the request was authorised against; null for whatever stands there.</summary>
+    /// <summary>The required order of the version, which ties the change to the version that was authorized. Null skips the check.</summary>
     public long? ObjectOrder { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -156,10 +155,10 @@ public sealed record SetObjectTags : MetadataCommand<WriteOutcome>
         => ObjectChange.Apply(transaction, this, Bucket, BucketId, (Key, VersionId), ObjectOrder, Event, current => current with { Tags = Tags });
 }
 
-/// <summary>A change of a version's record that leaves its bytes, order and time alone.</summary>
+/// <summary>Updates a version's metadata without changing its data, order or modification time.</summary>
 internal static class ObjectChange
 {
-    /// <summary>Changes what locks the current object, or the version that is named; refused where that gives null.</summary>
+    /// <summary>Updates a version's Object Lock settings. The change is rejected if the callback returns null.</summary>
     public static WriteOutcome ApplyToLock(
         IMetadataTransaction transaction,
         MetadataCommand<WriteOutcome> command,
@@ -173,7 +172,7 @@ internal static class ObjectChange
             : Apply(
                 transaction, command, bucketName, bucketId, name, order: null, intent, version => change(version.Lock) is { } changed ? version with { Lock = changed } : null);
 
-    /// <summary>Changes the current object, or the version that is named; refused as locked where that gives null.</summary>
+    /// <summary>Updates the current or specified version. Returns ObjectLocked if the callback returns null.</summary>
     public static WriteOutcome Apply(
         IMetadataTransaction transaction,
         MetadataCommand<WriteOutcome> command,

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Enables object lock on a bucket for ever, and says how it retains new versions by default.</summary>
+/// <summary>Permanently enables Object Lock on a bucket and sets its default retention.</summary>
 public sealed record SetObjectLockConfiguration : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
@@ -34,7 +34,7 @@ public sealed record SetObjectLockConfiguration : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>Retains a version, extends how long, or ends it where that is allowed.</summary>
+/// <summary>Sets, extends or, where permitted, removes a version's retention.</summary>
 public sealed record SetObjectRetention : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
@@ -51,7 +51,7 @@ public sealed record SetObjectRetention : MetadataCommand<WriteOutcome>
 
     public DateTimeOffset RetainUntil { get; init; }
 
-    /// <summary>True when the caller may, and wants to, pass over governance.</summary>
+    /// <summary>Whether the caller requested, and is authorized, to bypass governance retention.</summary>
     public bool BypassesGovernance { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -68,7 +68,7 @@ public sealed record SetObjectRetention : MetadataCommand<WriteOutcome>
             before => before.AllowsRetention(Mode, RetainUntil, Time, BypassesGovernance) ? before with { Mode = Mode, RetainUntil = RetainUntil } : null);
 }
 
-/// <summary>Holds a version, or lets it go.</summary>
+/// <summary>Places or removes a legal hold on a version.</summary>
 public sealed record SetObjectLegalHold : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }

@@ -3,9 +3,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Adds an audience to those of an OpenID Connect provider; one that is there already stays so.</summary>
+/// <summary>Adds an audience to an OpenID Connect provider. Succeeds if it is already present.</summary>
 /// <param name="ClientId">The audience.</param>
-/// <param name="Limit">How many it may have.</param>
+/// <param name="Limit">The maximum number of audiences.</param>
 public sealed record AddClientId(string ClientId, int Limit) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
@@ -15,7 +15,7 @@ public sealed record AddClientId(string ClientId, int Limit) : IdentityChange
             : (IdentityStatus.Done, identity with { Provider = provider with { ClientIds = provider.ClientIds.Add(ClientId) } });
 }
 
-/// <summary>Removes an audience from those of an OpenID Connect provider; one that is not there does not matter.</summary>
+/// <summary>Removes an audience from an OpenID Connect provider. Succeeds if it is not present.</summary>
 public sealed record RemoveClientId(string ClientId) : IdentityChange
 {
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)

@@ -1,14 +1,14 @@
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Corrects the counters of a bucket by what a check, while nobody else wrote, found them to be off.</summary>
+/// <summary>Corrects a bucket's counters by the differences that an offline check found.</summary>
 public sealed record AdjustCounters : MetadataCommand<bool>
 {
     public required long BucketId { get; init; }
 
-    /// <summary>Objects to add; negative to take away.</summary>
+    /// <summary>The change in object count. May be negative.</summary>
     public required long Objects { get; init; }
 
-    /// <summary>Bytes to add; negative to take away.</summary>
+    /// <summary>The change in total size. May be negative.</summary>
     public required long Bytes { get; init; }
 
     /// <inheritdoc/>
@@ -22,12 +22,10 @@ public sealed record AdjustCounters : MetadataCommand<bool>
     }
 }
 
-/// <summary>
-/// Gives a blob the owner row that it lost. Refused (false) where it has one, or where the object or part does not name the blob.
-/// </summary>
+/// <summary>Recreates a missing blob owner row. Returns false if the row exists or the object or part does not reference the blob.</summary>
 public sealed record RestoreBlobOwner : MetadataCommand<bool>
 {
-    /// <summary>The row to be; its backend is taken from the record.</summary>
+    /// <summary>The row to create. Its backend is copied from the referencing segment.</summary>
     public required Records.BlobOwner Owner { get; init; }
 
     /// <inheritdoc/>

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Puts rows of a snapshot into a store that had nothing, with the owners and counters that belong to them.</summary>
+/// <summary>Restores snapshot rows into a new store and rebuilds their blob owner rows and counters.</summary>
 public sealed record RestoreRows : MetadataCommand<bool>
 {
     public required ImmutableArray<SnapshotRow> Rows { get; init; }
@@ -48,7 +48,7 @@ public sealed record RestoreRows : MetadataCommand<bool>
             case ManifestChunk chunk: transaction.PutManifestChunk(chunk); break;
             case CompletedUploadRecord completed: transaction.PutCompletedUpload(completed); break;
             case SnapshotNumbers numbers: RestoreNumbers(transaction, numbers); break;
-            default: throw new MetadataFormatException($"A snapshot cannot hold {row.Record.GetType().Name}.");
+            default: throw new MetadataFormatException($"Unsupported record type in snapshot: {row.Record.GetType().Name}.");
         }
     }
 
@@ -78,17 +78,14 @@ public sealed record RestoreRows : MetadataCommand<bool>
     }
 }
 
-/// <summary>Where a blob's bytes are now.</summary>
+/// <summary>The new storage location of a blob.</summary>
 /// <param name="BlobId">The blob.</param>
 /// <param name="Backend">Name of the storage backend.</param>
-/// <param name="Locator">What the backend names it by.</param>
-/// <param name="StoredLength">Bytes occupied there.</param>
+/// <param name="Locator">The backend-specific locator.</param>
+/// <param name="StoredLength">The size at the backend in bytes.</param>
 public readonly record struct BlobPlace(UInt128 BlobId, string Backend, string Locator, long StoredLength);
 
-/// <summary>
-/// Lets objects and parts name the places that their blobs were written to; the answer is how many were changed. Blobs that no row names are
-/// passed over.
-/// </summary>
+/// <summary>Updates objects and parts with their blobs' new locations, skipping unreferenced blobs. Returns the number updated.</summary>
 public sealed record MoveBlobs : MetadataCommand<int>
 {
     public required ImmutableArray<BlobPlace> Places { get; init; }
@@ -130,7 +127,7 @@ public sealed record MoveBlobs : MetadataCommand<int>
         }
         else if (transaction.FindPart(owner.UploadId ?? "", owner.PartNumber) is { } part)
         {
-            // Without bucket and key: that a part was moved is no activity of its upload.
+            // Omit the bucket and key so that the move does not count as upload activity.
             transaction.PutPart(bucketId: 0, key: "", part with { Segments = Moved(part.Segments, place) });
         }
         else

@@ -2,22 +2,22 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>What became of a server's report.</summary>
+/// <summary>A server's membership status after a heartbeat.</summary>
 public enum ServerStanding
 {
-    /// <summary>Others take it for dead: what it writes counts no more, and it has to start anew.</summary>
+    /// <summary>The server was declared dead. Its writes are rejected and it must restart.</summary>
     Removed,
 
     Member,
 
-    /// <summary>It is the one that does what must be done once for all.</summary>
+    /// <summary>The server is the maintenance leader.</summary>
     Leader,
 }
 
-/// <summary>Tells the others that a server of a shared store lives, and what it reads. Where nobody leads, it does from then on.</summary>
+/// <summary>Records a server's heartbeat and active reads in a shared store. The server becomes leader if there is none.</summary>
 public sealed record ReportServer : MetadataCommand<ServerStanding>
 {
-    /// <summary>The report; a first one has beat 1.</summary>
+    /// <summary>The heartbeat. Beat numbers start at 1.</summary>
     public required ServerRecord Server { get; init; }
 
     /// <inheritdoc/>
@@ -39,12 +39,12 @@ public sealed record ReportServer : MetadataCommand<ServerStanding>
     }
 }
 
-/// <summary>Takes a server out of a shared store: one that stops, or one that has not reported for long. Nothing that it commits afterwards counts.</summary>
+/// <summary>Removes a stopping or unresponsive server from a shared store. Its later commits are rejected.</summary>
 public sealed record RemoveServer : MetadataCommand<bool>
 {
     public required uint Boot { get; init; }
 
-    /// <summary>Only if this is still its last report; null for a server that takes itself out.</summary>
+    /// <summary>Removes the server only if this is still its latest heartbeat. Null when a server removes itself.</summary>
     public long? Beat { get; init; }
 
     /// <inheritdoc/>

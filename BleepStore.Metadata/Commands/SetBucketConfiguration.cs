@@ -2,14 +2,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Replaces or removes the document of one subresource of a bucket; to remove an absent one is done.</summary>
+/// <summary>Sets or deletes a bucket configuration document. Deleting a missing document succeeds.</summary>
 public sealed record SetBucketConfiguration : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
 
     public required long BucketId { get; init; }
 
-    /// <summary>Query name of the subresource: <c>cors</c>, <c>tagging</c> …</summary>
+    /// <summary>The subresource name, such as <c>cors</c> or <c>tagging</c>.</summary>
     public required string Name { get; init; }
 
     /// <summary>The document's text; null removes it.</summary>

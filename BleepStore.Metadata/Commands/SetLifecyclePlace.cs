@@ -2,16 +2,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>
-/// Remembers how far the pass of lifecycle rules has come, in the place of what was remembered before; false, and nothing is changed, where the bucket
-/// or its rules are others by now.
-/// </summary>
+/// <summary>Saves the lifecycle scan's checkpoint. Returns false without saving if the bucket or its rules have changed.</summary>
 public sealed record SetLifecyclePlace : MetadataCommand<bool>
 {
-    /// <summary>The place; null when the pass is over, and the next one begins with the first bucket.</summary>
+    /// <summary>The checkpoint, or null when the scan is complete and the next should start from the first bucket.</summary>
     public required LifecyclePlace? Place { get; init; }
 
-    // One small row that replaces itself; and a full disk may be what the rules are about to make room on.
+    // Allowed on a full disk: it overwrites one small row, and lifecycle expiration may free space.
 
     /// <inheritdoc/>
     public override bool FreesSpace => true;

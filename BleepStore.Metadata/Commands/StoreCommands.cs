@@ -3,10 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>
-/// Removes garbage rows whose bytes are gone, and the rows of the blobs, parts and manifests they named. Bounded by its maker to 1,000
-/// of each.
-/// </summary>
+/// <summary>Deletes processed garbage rows and their blob, part and manifest rows. Callers pass at most 1,000 of each.</summary>
 public sealed record CollectGarbage : MetadataCommand<bool>
 {
     /// <summary>Garbage rows that are finished.</summary>
@@ -18,7 +15,7 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     /// <summary>Part rows whose blobs were deleted.</summary>
     public ImmutableArray<(string UploadId, int PartNumber)> Parts { get; init; } = [];
 
-    /// <summary>Uploads whose manifest goes.</summary>
+    /// <summary>Uploads whose manifests are to be deleted.</summary>
     public ImmutableArray<string> Manifests { get; init; } = [];
 
     /// <inheritdoc/>
@@ -39,7 +36,7 @@ public sealed record CollectGarbage : MetadataCommand<bool>
         }
     }
 
-    // The rows of garbage go last: whatever is interrupted before is done again for them.
+    // Delete the garbage rows last so that interrupted work is retried.
 
     /// <inheritdoc/>
     internal override CommandParts<bool>? Divide(int rows)
@@ -89,8 +86,8 @@ public sealed record CollectGarbage : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Turns up to <see cref="Limit"/> open uploads of a deleted bucket into garbage; the answer is how many. 0 means the bucket's row can
-/// go.
+/// Queues up to <see cref="Limit"/> open uploads of a deleted bucket for garbage collection and returns the count. When it returns 0, the bucket's
+/// garbage row can be deleted.
 /// </summary>
 public sealed record ExpandDeletedBucket : MetadataCommand<int>
 {
@@ -99,7 +96,7 @@ public sealed record ExpandDeletedBucket : MetadataCommand<int>
 
     public required long BucketId { get; init; }
 
-    /// <summary>Uploads that this one takes at most.</summary>
+    /// <summary>The maximum number of uploads for this command.</summary>
     internal int Most { get; init; } = Limit;
 
     /// <inheritdoc/>
@@ -111,7 +108,7 @@ public sealed record ExpandDeletedBucket : MetadataCommand<int>
     /// <inheritdoc/>
     public override bool IsLarge => true;
 
-    // Who gets a number asks again, until it is 0.
+    // One smaller command is enough, because the caller repeats until the result is 0.
 
     /// <inheritdoc/>
     internal override CommandParts<int>? Divide(int rows)
@@ -147,7 +144,7 @@ public sealed record PutAccount : MetadataCommand<bool>
     }
 }
 
-/// <summary>Inserts or replaces an access key; refused (false) where <see cref="OnlyIfAbsent"/> and the key exists.</summary>
+/// <summary>Inserts or replaces an access key. Returns false if <see cref="OnlyIfAbsent"/> is set and the key exists.</summary>
 public sealed record PutCredential : MetadataCommand<bool>
 {
     public required CredentialRecord Credential { get; init; }
@@ -177,7 +174,7 @@ public sealed record PutCredential : MetadataCommand<bool>
     }
 }
 
-/// <summary>Removes an access key; false when it is absent.</summary>
+/// <summary>Deletes an access key. Returns false if it does not exist.</summary>
 public sealed record DeleteCredential : MetadataCommand<bool>
 {
     public required string AccessKey { get; init; }
@@ -199,15 +196,15 @@ public sealed record DeleteCredential : MetadataCommand<bool>
     }
 }
 
-/// <summary>Begins a boot of a node: the answer is its number, larger than any that the store or the storage root remembers.</summary>
+/// <summary>Registers a node startup and returns a boot number higher than any recorded in the metadata or the storage root.</summary>
 public sealed record StartBoot : MetadataCommand<uint>
 {
     public required uint Node { get; init; }
 
-    /// <summary>Highest boot that the storage root remembers; 0 for a new one.</summary>
+    /// <summary>The highest boot number in the storage root, or 0 for a new root.</summary>
     public required uint RootHighestBoot { get; init; }
 
-    /// <summary>What the server tells the others of itself from the start; its boot is assigned. Null where it has the store alone.</summary>
+    /// <summary>The server's first heartbeat, or null if the store is not shared. The command assigns its boot number.</summary>
     public ServerRecord? Server { get; init; }
 
     /// <inheritdoc/>
@@ -220,7 +217,7 @@ public sealed record StartBoot : MetadataCommand<uint>
         transaction.PutBoot(new BootRecord(Node, boot, Swept: false));
         if (Server is not null)
         {
-            // Together with the boot: between the two somebody could take its first blobs for those of a dead one.
+            // Register in the same transaction, or another server could treat this boot as dead and sweep its first blobs.
             transaction.PutServer(Server with { Boot = boot });
         }
 
@@ -228,7 +225,7 @@ public sealed record StartBoot : MetadataCommand<uint>
     }
 }
 
-/// <summary>Remembers that no blob of a boot is left without an owner.</summary>
+/// <summary>Records that a boot's orphaned blobs have been swept.</summary>
 public sealed record MarkBootSwept : MetadataCommand<bool>
 {
     public required uint Node { get; init; }

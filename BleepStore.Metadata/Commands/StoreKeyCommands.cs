@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Keeps a wrapped key of the store where there is none of that number; the answer is the one that is kept.</summary>
+/// <summary>Adds a wrapped store key unless its id exists. Returns the stored key in either case.</summary>
 public sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
 {
     public required int Id { get; init; }
@@ -22,7 +22,7 @@ public sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
     }
 }
 
-/// <summary>Puts the same key in another wrapping in place of the one that was read; false when that is not there any more.</summary>
+/// <summary>Replaces a store key with a rewrapped copy. Returns false if the key has changed since it was read.</summary>
 public sealed record RewrapStoreKey : MetadataCommand<bool>
 {
     public required StoreKeyRecord Before { get; init; }

@@ -3,14 +3,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Steps that several commands share, written once over the rows of a transaction.</summary>
+/// <summary>Transaction operations shared by several commands.</summary>
 internal static class TransactionSteps
 {
-    /// <summary>The bucket of that name, if it is still the one the command was authorised against.</summary>
+    /// <summary>Finds a bucket by name. Returns null if it was deleted or recreated after the command was authorized.</summary>
     public static BucketRecord? FindBucket(this IMetadataTransaction transaction, string name, long bucketId)
         => transaction.FindBucket(name) is { } bucket && bucket.BucketId == bucketId ? bucket : null;
 
-    /// <summary>Keeps what the bytes of a record need beside it: the owner row of each blob, and the bytes of the inline segment.</summary>
+    /// <summary>Stores a record's inline body and an owner row for each of its blobs.</summary>
     public static void PutBytes(
         this IMetadataTransaction transaction, ImmutableArray<Segment> segments, ReadOnlyMemory<byte> inlineBody, BlobOwner owner)
     {
@@ -27,7 +27,7 @@ internal static class TransactionSteps
         }
     }
 
-    /// <summary>Turns the bytes of an object that no row names any more into garbage.</summary>
+    /// <summary>Queues a removed object's data for garbage collection.</summary>
     public static void DropBytes(this IMetadataTransaction transaction, ObjectRecord record)
     {
         foreach (var segment in record.Segments)
@@ -41,19 +41,19 @@ internal static class TransactionSteps
         }
     }
 
-    /// <summary>Puts the event of a bucket into the outbox, where the command carries one.</summary>
+    /// <summary>Adds the command's bucket event, if any, to the outbox.</summary>
     public static void Tell(this IMetadataTransaction transaction, EventIntent? intent, string bucket, long order)
         => transaction.Tell(intent, bucket, key: "", order, versionId: "", size: 0, eTag: "");
 
-    /// <summary>Puts the event of an upload into the outbox, where the command carries one.</summary>
+    /// <summary>Adds the command's upload event, if any, to the outbox.</summary>
     public static void Tell(this IMetadataTransaction transaction, EventIntent? intent, string bucket, string key, long order, long size = 0, string eTag = "")
         => transaction.Tell(intent, bucket, key, order, versionId: "", size, eTag);
 
-    /// <summary>Puts the event of an object into the outbox, where the command carries one.</summary>
+    /// <summary>Adds the command's object event, if any, to the outbox.</summary>
     public static void Tell(this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order)
         => transaction.Tell(intent, bucket, record.Key, order, record.VersionId, record.Size, record.ETag);
 
-    /// <summary>Puts the event of a removal into the outbox, where the command carries one: of a delete marker that came to be, or of a version that went.</summary>
+    /// <summary>Adds the command's Delete or DeleteMarkerCreated event, if any, to the outbox.</summary>
     public static void TellRemoval(this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order, bool isNewMarker)
         => transaction.Tell(
             intent is null || intent.Name.Length == 0 ? intent : intent with { Name = intent.Name + (isNewMarker ? ":DeleteMarkerCreated" : ":Delete") }, bucket, record, order);
@@ -66,7 +66,7 @@ internal static class TransactionSteps
             return;
         }
 
-        // A row is for one target, which acknowledges it alone.
+        // Write one row per target so that each is acknowledged independently.
         foreach (var target in intent.Targets.Concat(intent.Rules.Where(rule => rule.Matches(intent.Name, key)).Select(rule => rule.Target)))
         {
             transaction.AddEvent(intent with { Targets = [target], Rules = [] }, bucket, key, order, versionId, size, eTag);

@@ -37,7 +37,7 @@ public sealed record CreateUpload : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>Stores a part whose bytes are already durable, in place of an earlier one of that number.</summary>
+/// <summary>Stores a part whose data is already durable, replacing any part with the same number.</summary>
 public sealed record PutPart : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
@@ -95,12 +95,10 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>
-/// Makes an object of listed parts. No part is moved or copied: the object refers to the upload, a manifest lists its parts.
-/// </summary>
+/// <summary>Completes a multipart upload without copying data. The object references the upload, and a manifest lists its parts.</summary>
 public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 {
-    /// <summary>How long the answer is remembered, by command time.</summary>
+    /// <summary>How long the result is retained for retries, measured in command time.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromHours(24);
 
     public required string Bucket { get; init; }
@@ -109,19 +107,19 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 
     public required string UploadId { get; init; }
 
-    /// <summary>The object to be; its upload id is set, its order and time are assigned by the store.</summary>
+    /// <summary>The object to create. The store assigns its upload id, order and modification time.</summary>
     public required ObjectRecord Object { get; init; }
 
     /// <summary>The listed parts in ascending order.</summary>
     public required ImmutableArray<ManifestPart> Parts { get; init; }
 
-    /// <summary>Digest (see <see cref="DigestParts"/>) of the listed parts as the request saw them: fails if one changed.</summary>
+    /// <summary>The <see cref="DigestParts"/> value of the parts that the request validated. The command fails if any has changed.</summary>
     public required ReadOnlyMemory<byte> PartsDigest { get; init; }
 
-    /// <summary>SHA-256 of the part list as the client sent it: the same list again gets the same answer.</summary>
+    /// <summary>The SHA-256 of the client's part list. A retry with the same list returns the same result.</summary>
     public required ReadOnlyMemory<byte> PartListDigest { get; init; }
 
-    /// <summary>Random where the bucket has versions; goes into the version id.</summary>
+    /// <summary>A random value used to generate the version id in a versioned bucket.</summary>
     public long VersionSalt { get; init; }
 
     public WriteCondition Condition { get; init; } = WriteCondition.None;
@@ -134,7 +132,7 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
     /// <inheritdoc/>
     public override bool IsLarge => Parts.Length >= ManyRows;
 
-    /// <summary>The digest by which parts are recognised: number, size, ETag and blob ids of each.</summary>
+    /// <summary>Hashes the number, size, ETag and blob ids of each part.</summary>
     public static byte[] DigestParts(IEnumerable<PartRecord> parts)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -226,7 +224,7 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>Ends an upload without an object; its parts become garbage.</summary>
+/// <summary>Aborts a multipart upload and queues its parts for garbage collection.</summary>
 public sealed record AbortUpload : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }
@@ -237,7 +235,7 @@ public sealed record AbortUpload : MetadataCommand<WriteOutcome>
 
     public required string UploadId { get; init; }
 
-    /// <summary>Only if no part came after this time: set by the reaper.</summary>
+    /// <summary>Aborts only if no part was uploaded after this time. Used to clean up idle uploads.</summary>
     public DateTimeOffset? OnlyIfIdleSince { get; init; }
 
     public EventIntent? Event { get; init; }

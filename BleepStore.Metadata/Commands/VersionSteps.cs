@@ -3,21 +3,19 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// How versions of a key follow each other. The current object is the newest of all; beside it lie older versions and delete markers, and where
-/// there is no current object, the newest of those is a delete marker.
+/// Maintains a key's version history. The current object is always the newest version; older versions and delete markers are stored separately. If a
+/// key has no current object, its newest version is a delete marker.
 /// </summary>
 internal static class VersionSteps
 {
     /// <summary>
-    /// Makes an object the current one of its key, with counters, owners and garbage. The one before stays as a version where the bucket's
-    /// versioning says so.
+    /// Stores a new current object and updates counters, blob owners and garbage. Keeps the previous object as a noncurrent version if the bucket's
+    /// versioning state requires it.
     /// </summary>
-    /// <param name="transaction">The rows.</param>
-    /// <param name="bucket">The bucket.</param>
     /// <param name="record">The object; order, version id and time are assigned.</param>
     /// <param name="inlineBody">Bytes of its inline segment.</param>
     /// <param name="before">The current object; null when there is none.</param>
-    /// <param name="salt">What the command gives to a version id.</param>
+    /// <param name="salt">A random value used to generate the version id.</param>
     /// <param name="time">Command time.</param>
     public static ObjectRecord PutCurrent(
         this IMetadataTransaction transaction,
@@ -45,7 +43,7 @@ internal static class VersionSteps
         return stored;
     }
 
-    /// <summary>Makes a delete marker the newest of its key: the key has no current object any more.</summary>
+    /// <summary>Adds a delete marker, leaving the key without a current object.</summary>
     public static ObjectRecord PutMarker(
         this IMetadataTransaction transaction,
         BucketRecord bucket,
@@ -79,8 +77,8 @@ internal static class VersionSteps
     }
 
     /// <summary>
-    /// Removes a version or delete marker for ever. Where it was the newest, the one before it takes its place. False, and nothing done, where object
-    /// lock forbids it: there is no other way to remove a version.
+    /// Permanently deletes a version or delete marker, promoting the next version if it was the newest. Returns false without changes if Object Lock
+    /// prevents it. All version deletions must go through this method.
     /// </summary>
     public static bool TryRemove(
         this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ObjectRecord? current, DateTimeOffset time, bool bypassesGovernance)
@@ -114,8 +112,8 @@ internal static class VersionSteps
     }
 
     /// <summary>
-    /// Moves what is current aside for a newer version, or drops it; the answer is how many bytes were dropped. Nothing that is dropped here is locked:
-    /// object lock needs versions and forbids to suspend them, and where they are enabled nothing is dropped.
+    /// Makes the current object noncurrent or discards it, and returns the number of bytes discarded. No lock check is needed: Object Lock keeps
+    /// versioning enabled, and nothing is discarded in that state.
     /// </summary>
     private static long MakeWay(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? before)
     {
@@ -130,7 +128,7 @@ internal static class VersionSteps
             transaction.PutVersion(bucket.BucketId, before);
         }
 
-        // Only one version of a key is the null version: the new one takes the name of the old one, which may lie behind others.
+        // A key has at most one null version, so remove the previous one even if it is noncurrent.
         if (bucket.Versioning == VersioningState.Suspended
             && transaction.FindVersion(bucket.BucketId, key, ObjectRecord.NullVersion) is { } replaced)
         {

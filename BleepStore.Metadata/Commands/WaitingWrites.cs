@@ -4,39 +4,36 @@ using BleepStore.Metadata.RecordEncoding;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>
-/// Writes that were accepted and wait to be carried out. Each is a row of the remembered operations, whose fingerprint is the whole command until its outcome
-/// takes its place.
-/// </summary>
+/// <summary>Stores queued writes as remembered-operation rows. The fingerprint field holds the serialized command until it runs.</summary>
 internal static class WaitingWrites
 {
-    /// <summary>Orders of what waits begin here, far above any time: nothing that waits is ever the oldest to be forgotten.</summary>
+    /// <summary>The base order for queued writes. It exceeds any timestamp, so queued writes never expire.</summary>
     public const long FirstOrder = 1L << 62;
 
-    /// <summary>How long an outcome is remembered, by command time.</summary>
+    /// <summary>How long a result is retained, measured in command time.</summary>
     public static readonly TimeSpan Memory = RetryIdentity.Memory;
 
     public static byte[] Encode(PutObject write) => JsonSerializer.SerializeToUtf8Bytes(write, RecordShapes.Default.PutObject);
 
-    /// <summary>Reads what <see cref="Encode"/> wrote.</summary>
+    /// <summary>Deserializes the output of <see cref="Encode"/>.</summary>
     /// <exception cref="MetadataFormatException">A newer release wrote it.</exception>
     public static PutObject Decode(ReadOnlySpan<byte> command)
     {
         try
         {
-            return JsonSerializer.Deserialize(command, RecordShapes.Default.PutObject) ?? throw new MetadataFormatException("A waiting write is empty.");
+            return JsonSerializer.Deserialize(command, RecordShapes.Default.PutObject) ?? throw new MetadataFormatException("A queued write is empty.");
         }
         catch (JsonException e)
         {
-            throw new MetadataFormatException($"A waiting write cannot be read: {e.Message}");
+            throw new MetadataFormatException($"Failed to read a queued write: {e.Message}");
         }
     }
 }
 
-/// <summary>Accepts a write that is carried out later; once more under the same id it changes nothing.</summary>
+/// <summary>Queues a write for later execution. Idempotent for the same id.</summary>
 public sealed record EnqueueWrite : MetadataCommand<bool>
 {
-    /// <summary>Unique; whoever has it can ask for the outcome.</summary>
+    /// <summary>A unique id that can be used to query the result.</summary>
     public required ReadOnlyMemory<byte> Id { get; init; }
 
     public required PutObject Write { get; init; }
@@ -61,21 +58,21 @@ public sealed record EnqueueWrite : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Carries out writes that wait, in the order they were accepted in, and remembers the outcome of each with its change: a second time it changes nothing and tells
-/// the same. One that is unknown or forgotten is null.
+/// Executes queued writes in acceptance order and records each result in the same transaction. Running a write again returns its recorded result. The
+/// result is null for an unknown or expired id.
 /// </summary>
 public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
 {
-    /// <summary>Writes that one command runs at most.</summary>
+    /// <summary>The maximum number of writes per command.</summary>
     public const int Limit = 64;
 
-    /// <summary>Their ids; empty for the first of all that wait.</summary>
+    /// <summary>The writes to run, or empty to run the oldest queued writes.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Ids { get; init; } = [];
 
-    /// <summary>How many of all that wait.</summary>
+    /// <summary>The maximum number of writes to run when no ids are given.</summary>
     internal int Most { get; init; } = Limit;
 
-    // There was room when they were accepted.
+    // Free space was checked when the writes were accepted.
 
     /// <inheritdoc/>
     public override bool FreesSpace => true;
@@ -126,7 +123,7 @@ public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
     }
 }
 
-/// <summary>Asks how an accepted write ended: <see cref="WriteStatus.Waiting"/> until it has, null where nobody knows it. Changes nothing.</summary>
+/// <summary>Returns a queued write's result: <see cref="WriteStatus.Waiting"/> while pending, or null if the id is unknown. Read-only.</summary>
 public sealed record FindWrite : MetadataCommand<WriteOutcome?>
 {
     public required ReadOnlyMemory<byte> Id { get; init; }

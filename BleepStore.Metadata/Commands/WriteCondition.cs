@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>A precondition on the current object, decided inside the transaction.</summary>
+/// <summary>A precondition on the current object, evaluated inside the transaction.</summary>
 /// <param name="IfMatch">The ETag (unquoted) the object must have, or <c>*</c> for any object; null for no such condition.</param>
 /// <param name="IfNoneMatch">True when no object may exist (<c>If-None-Match: *</c>).</param>
 public sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
@@ -10,16 +10,16 @@ public sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
     /// <summary>No condition.</summary>
     public static readonly WriteCondition None = new(null, IfNoneMatch: false);
 
-    /// <summary>Size in bytes the object must have where it is there; null for no condition.</summary>
+    /// <summary>The required size if the object exists, or null for no condition.</summary>
     public long? IfSize { get; init; }
 
-    /// <summary>Time the object must have where it is there, in whole seconds or milliseconds; null for no condition.</summary>
+    /// <summary>The required modification time if the object exists, at second or millisecond precision, or null for no condition.</summary>
     public DateTimeOffset? IfLastModified { get; init; }
 
-    /// <summary>Account that must own the object where it is there, for who may replace and delete nobody else's; null for who may.</summary>
+    /// <summary>The required owner if the object exists. Set for callers that may overwrite or delete only their own objects.</summary>
     public string? OnlyOf { get; init; }
 
-    /// <summary>Decides against the current object; null is absent. <see cref="WriteStatus.Done"/> when the write may go on.</summary>
+    /// <summary>Evaluates the condition against the current object (null if none). Returns <see cref="WriteStatus.Done"/> if it is met.</summary>
     public WriteStatus Decide(ObjectRecord? current)
     {
         if (current is null)
@@ -40,7 +40,7 @@ public sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
                 : WriteStatus.PreconditionFailed;
     }
 
-    // The store knows times to 100 ns; clients are told, and say, seconds in headers and milliseconds in documents.
+    // Stored times have 100 ns precision, but clients see seconds in headers and milliseconds in XML.
     private static bool IsSame(DateTimeOffset told, DateTimeOffset stored)
     {
         var unit = told.UtcTicks % TimeSpan.TicksPerSecond == 0 ? TimeSpan.TicksPerSecond : TimeSpan.TicksPerMillisecond;

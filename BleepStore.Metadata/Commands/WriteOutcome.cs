@@ -2,69 +2,70 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>How a write ended. The numbers are remembered on disk.</summary>
+/// <summary>The status of a write. The numeric values are persisted and must not change.</summary>
 public enum WriteStatus
 {
     Done = 0,
 
-    /// <summary>The bucket is absent, or another one than the request was authorised against.</summary>
+    /// <summary>The bucket does not exist or was recreated after the request was authorized.</summary>
     BucketMissing = 1,
 
-    /// <summary>The object that the request needs is absent.</summary>
+    /// <summary>The object does not exist.</summary>
     KeyMissing = 2,
 
     /// <summary>A precondition does not hold.</summary>
     PreconditionFailed = 3,
 
-    /// <summary>The upload is absent, completed or aborted.</summary>
+    /// <summary>The upload does not exist or was already completed or aborted.</summary>
     UploadMissing = 4,
 
-    /// <summary>A listed part changed or vanished since the request computed its answer.</summary>
+    /// <summary>A listed part was replaced or deleted after the request validated it.</summary>
     PartChanged = 5,
 
     /// <summary>The bucket holds objects.</summary>
     BucketNotEmpty = 6,
 
-    /// <summary>The bucket exists; <see cref="WriteOutcome.OwnerId"/> tells whose.</summary>
+    /// <summary>The bucket already exists. <see cref="WriteOutcome.OwnerId"/> identifies its owner.</summary>
     BucketExists = 7,
 
-    /// <summary>The version that the request names is absent.</summary>
+    /// <summary>The specified version does not exist.</summary>
     VersionMissing = 8,
 
-    /// <summary>The version is a delete marker, which has nothing that the request could change.</summary>
+    /// <summary>The version is a delete marker and cannot be modified.</summary>
     IsDeleteMarker = 9,
 
-    /// <summary>Object lock keeps the versioning of the bucket enabled.</summary>
+    /// <summary>Versioning cannot be suspended because Object Lock is enabled.</summary>
     VersioningLocked = 10,
 
-    /// <summary>Object lock keeps the version, or its retention, as it is.</summary>
+    /// <summary>Object Lock prevents deleting the version or changing its retention.</summary>
     ObjectLocked = 13,
 
-    /// <summary>The bucket has no object lock.</summary>
+    /// <summary>Object Lock is not enabled on the bucket.</summary>
     BucketNotLocked = 14,
 
-    /// <summary>Object lock needs versions, which the bucket does not have enabled.</summary>
+    /// <summary>Object Lock requires versioning to be enabled.</summary>
     VersioningRequired = 15,
 
-    /// <summary>Another object stands where the one was that the request was authorised against.</summary>
+    /// <summary>The object was replaced after the request was authorized.</summary>
     ObjectChanged = 26,
 
-    /// <summary>The object was written while the upload that is to replace it was open: its condition may speak of what the client has not seen.</summary>
+    /// <summary>
+    /// The object was overwritten after the conditional multipart upload started, so the condition may match data that the client has not seen.
+    /// </summary>
     ChangedDuringUpload = 27,
 
-    /// <summary>The object belongs to another account, and whoever writes may only replace or delete its own.</summary>
+    /// <summary>Another account owns the object, and the caller may overwrite or delete only its own objects.</summary>
     NotOwner = 28,
 
-    /// <summary>The write was accepted and is not carried out yet.</summary>
+    /// <summary>The write is queued but has not run yet.</summary>
     Waiting = 29,
 }
 
-/// <summary>What a write did.</summary>
-/// <param name="Status">How it ended.</param>
-/// <param name="Order">Order the store assigned; the sequencer.</param>
-/// <param name="VersionId">Version id of the object or delete marker written or removed; null where the bucket never had versions.</param>
-/// <param name="LastModified">Time the object was given.</param>
-/// <param name="OwnerId">Owner of the bucket that stands in the way, for <see cref="WriteStatus.BucketExists"/>.</param>
+/// <summary>The result of a write.</summary>
+/// <param name="Order">The order assigned by the store, also used as the event sequencer.</param>
+/// <param name="VersionId">The id of the version written or deleted, or null in an unversioned bucket.</param>
+/// <param name="LastModified">The object's modification time.</param>
+/// <param name="OwnerId">The existing bucket's owner, for <see cref="WriteStatus.BucketExists"/>.</param>
 /// <param name="IsDeleteMarker">True when a delete marker was written or removed.</param>
 public sealed record WriteOutcome(
     WriteStatus Status,
@@ -74,7 +75,7 @@ public sealed record WriteOutcome(
     string? OwnerId = null,
     bool IsDeleteMarker = false)
 {
-    /// <summary>What is told of a version that was written; its id only where the bucket has versions.</summary>
+    /// <summary>Creates the result of a successful write. Omits the version id in an unversioned bucket.</summary>
     internal static WriteOutcome Of(BucketRecord bucket, ObjectRecord version)
         => new(
             WriteStatus.Done,
@@ -82,6 +83,6 @@ public sealed record WriteOutcome(
             bucket.Versioning == VersioningState.Unversioned ? null : version.VersionId,
             version.LastModified);
 
-    /// <summary>True when the change was made; every other status has changed nothing.</summary>
+    /// <summary>Whether the write succeeded. An unsuccessful write changes nothing.</summary>
     public bool IsDone => Status == WriteStatus.Done;
 }

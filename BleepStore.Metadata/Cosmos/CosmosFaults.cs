@@ -5,23 +5,23 @@ using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>What an error of Cosmos DB means for who asked.</summary>
+/// <summary>Translates Cosmos DB errors to row store faults.</summary>
 internal static class CosmosFaults
 {
     private const int PartitionIsFull = 1014;
     private const HttpStatusCode RetryWith = (HttpStatusCode)449;
 
-    /// <summary>The fault; null for what is none of the database's.</summary>
+    /// <summary>Returns null if the exception is not a database error.</summary>
     public static RowStoreException? Translate(Exception e, bool isCommit, CancellationToken cancellationToken) => e switch
     {
         OperationCanceledException when cancellationToken.IsCancellationRequested => null,
         CosmosException error => Of(error.StatusCode, error.SubStatusCode, error.ResponseBody ?? error.Message, isCommit, error),
         HttpRequestException or IOException and not (RowStoreException or MetadataUnavailableException) or OperationCanceledException or TimeoutException
-            => new RowStoreException(isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable, $"Cosmos DB does not answer: {e.Message}", e),
+            => new RowStoreException(isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable, $"Cosmos DB is not responding: {e.Message}", e),
         _ => null,
     };
 
-    /// <summary>The fault that a status means.</summary>
+    /// <summary>Maps an HTTP status to a fault.</summary>
     public static RowStoreException Of(HttpStatusCode status, int subStatus, string message, bool isCommit, Exception? inner = null)
     {
         var fault = status switch

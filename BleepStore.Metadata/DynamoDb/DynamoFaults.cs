@@ -5,7 +5,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.DynamoDb;
 
-/// <summary>What an error of DynamoDB means for who asked.</summary>
+/// <summary>Translates DynamoDB errors to row store faults.</summary>
 internal static class DynamoFaults
 {
     private static readonly HashSet<string> TooFast = new(StringComparer.Ordinal)
@@ -13,14 +13,14 @@ internal static class DynamoFaults
         "ProvisionedThroughputExceeded", "ProvisionedThroughputExceededException", "ThrottlingError", "ThrottlingException", "RequestLimitExceeded", "LimitExceededException",
     };
 
-    /// <summary>The fault; null for what is none of the database's.</summary>
+    /// <summary>Returns null if the exception is not a database error.</summary>
     public static RowStoreException? Translate(Exception e, bool isCommit, CancellationToken cancellationToken) => e switch
     {
         OperationCanceledException when cancellationToken.IsCancellationRequested => null,
         TransactionCanceledException cancelled => new RowStoreException(FaultOf(cancelled), $"DynamoDB cancelled the transaction: {cancelled.Message}", e),
         AmazonServiceException error => new RowStoreException(FaultOf(error, isCommit), $"DynamoDB: {error.Message} ({error.ErrorCode}).", e),
         AmazonClientException or HttpRequestException or IOException or TimeoutException or OperationCanceledException
-            => new RowStoreException(isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable, $"DynamoDB does not answer: {e.Message}", e),
+            => new RowStoreException(isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable, $"DynamoDB is not responding: {e.Message}", e),
         _ => null,
     };
 

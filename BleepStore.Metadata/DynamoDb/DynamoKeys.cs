@@ -5,9 +5,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// The key of a row as partition and sort key. A partition holds a kind of rows, of one bucket where they belong to one: ranges are never wider. A sort key takes
-/// 1,024 bytes; what is longer is cut after <see cref="CutAt"/> and ends in a hash, and the item says its whole key. Hashes do not sort, so that rows which
-/// begin alike up to there are put in order by whoever reads them.
+/// Maps row keys to DynamoDB partition and sort keys. Rows are partitioned by kind and, where applicable, by bucket; no scan crosses a partition. A
+/// sort key longer than 1,024 bytes is truncated to <see cref="CutAt"/> bytes plus a hash, and the full key is stored in an attribute. Readers must
+/// re-sort rows that share a truncated prefix.
 /// </summary>
 internal static class DynamoKeys
 {
@@ -15,7 +15,7 @@ internal static class DynamoKeys
     public const string Sort = "sk";
     public const string WholeSort = "k";
 
-    /// <summary>Bytes after which a long sort key is cut.</summary>
+    /// <summary>The length to which oversized sort keys are truncated.</summary>
     public const int CutAt = 1000;
 
     private const int LongestSort = 1024;
@@ -23,12 +23,12 @@ internal static class DynamoKeys
     private const int KindBytes = 1;
     private const int KindAndBucketBytes = KindBytes + sizeof(long);
 
-    /// <summary>The head's key, which no row has.</summary>
+    /// <summary>The reserved key of the head item.</summary>
     public static Dictionary<string, AttributeValue> Head { get; } = new() { [Partition] = Value([0]), [Sort] = Value([0]) };
 
     public static byte[] PartitionOf(RowKey key) => key.Bytes[..PartitionLength(key)];
 
-    /// <summary>What of a row's key sorts it within its partition.</summary>
+    /// <summary>Returns the part of a row key that follows the partition key.</summary>
     public static byte[] SortOf(RowKey key) => key.Bytes[PartitionLength(key)..];
 
     public static Dictionary<string, AttributeValue> Of(RowKey key)
@@ -37,10 +37,10 @@ internal static class DynamoKeys
         return new() { [Partition] = Value(PartitionOf(key)), [Sort] = Value(sort.Length switch { 0 => [0], <= LongestSort => sort, _ => [.. sort[..CutAt], .. SHA256.HashData(sort)[..HashBytes]] }) };
     }
 
-    /// <summary>The whole key of a row; null where its sort key says all.</summary>
+    /// <summary>Returns the full-key attribute, or null if the sort key is stored unchanged.</summary>
     public static AttributeValue? WholeOf(RowKey key) => SortOf(key) is { Length: 0 or > LongestSort } sort ? Value([1, .. sort]) : null;
 
-    /// <summary>The row's key as the item tells it.</summary>
+    /// <summary>Reconstructs the row key from an item.</summary>
     public static RowKey KeyOf(byte[] partition, Dictionary<string, AttributeValue> item)
         => new([.. partition, .. item.TryGetValue(WholeSort, out var whole) ? whole.B.ToArray()[1..] : item[Sort].B.ToArray()]);
 

@@ -4,15 +4,15 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// Puts the items of a range in the order of their whole keys: those with the same first <see cref="DynamoKeys.CutAt"/> bytes come in any order, and are
-/// kept back until the last of them is there.
+/// Sorts scanned items by their full keys. Items that share their first <see cref="DynamoKeys.CutAt"/> bytes arrive in hash order and are buffered
+/// until the group is complete.
 /// </summary>
 internal sealed class RowsInOrder(byte[] partition, RowKey from, RowKey to, int limit)
 {
     private readonly List<StoredRow> _rows = [];
     private readonly List<StoredRow> _alike = [];
 
-    /// <summary>True when there is a page of rows, and it can be told.</summary>
+    /// <summary>Whether a full page of sorted rows is ready.</summary>
     public bool IsFull => _rows.Count >= limit;
 
     public void Add(Dictionary<string, AttributeValue> item, byte[] value)
@@ -30,7 +30,7 @@ internal sealed class RowsInOrder(byte[] partition, RowKey from, RowKey to, int 
         }
     }
 
-    /// <summary>What was read.</summary>
+    /// <summary>Returns the sorted rows as a page.</summary>
     /// <param name="hasMore">True when the range holds further items.</param>
     public RowPage ToPage(bool hasMore)
     {

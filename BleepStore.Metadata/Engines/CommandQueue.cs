@@ -3,11 +3,11 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Metadata.Engines;
 
 /// <summary>
-/// Commands that wait for the committer: bounded, and left by a request that is cancelled before its turn. Small ones keep their order, and so do
-/// large ones; the two take turns, so that a small one waits for one large one at most.
+/// A bounded queue of commands for the committer. Small and large commands have separate FIFO queues that are served alternately, so a batch of small
+/// commands waits for at most one large command. Canceled commands are removed from the queue.
 /// </summary>
-/// <param name="limit">Commands that may wait.</param>
-/// <param name="bytesLimit">Estimated bytes that may wait.</param>
+/// <param name="limit">The maximum number of queued commands.</param>
+/// <param name="bytesLimit">The maximum estimated size of all queued commands.</param>
 internal sealed class CommandQueue(int limit, long bytesLimit)
 {
     private readonly object _gate = new();
@@ -17,7 +17,6 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     private bool _tookLarge;
     private Exception? _closed;
 
-    /// <summary>Commands that wait now.</summary>
     public int Count
     {
         get
@@ -29,7 +28,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
         }
     }
 
-    /// <summary>Puts a command in the queue and answers its outcome.</summary>
+    /// <summary>Queues a command and returns its result after it commits.</summary>
     public Task<TResult> EnqueueAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
     {
         var pending = new PendingCommand<TResult>(command);
@@ -42,7 +41,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
 
             if (Waiting >= limit || _waitingBytes >= bytesLimit)
             {
-                return Task.FromException<TResult>(new MetadataBusyException($"{Waiting} metadata commands wait already."));
+                return Task.FromException<TResult>(new MetadataBusyException($"The metadata write queue is full ({Waiting} commands)."));
             }
 
             pending.Node = (pending.IsLarge ? _large : _small).AddLast(pending);
@@ -59,8 +58,8 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     }
 
     /// <summary>
-    /// Waits for commands and takes one large one, or small ones in order up to the bounds and at least one; false when the queue is closed and
-    /// empty.
+    /// Blocks until commands are available, then takes one large command or a bounded, nonempty batch of small ones. Returns false when the queue is
+    /// closed and empty.
     /// </summary>
     public bool Take(List<PendingCommand> batch, int maxCount, long maxBytes)
     {
@@ -84,7 +83,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
         }
     }
 
-    /// <summary>Refuses further commands; those that wait are still taken.</summary>
+    /// <summary>Rejects new commands. Queued commands can still be taken.</summary>
     public void Close(Exception reason)
     {
         lock (_gate)
@@ -94,7 +93,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
         }
     }
 
-    /// <summary>Takes a command out whose request was cancelled; false when the committer has it already.</summary>
+    /// <summary>Removes a canceled command. Returns false if the committer has already taken it.</summary>
     public bool TryLeave(PendingCommand pending)
     {
         lock (_gate)

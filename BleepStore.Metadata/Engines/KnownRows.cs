@@ -2,9 +2,8 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Engines;
 
-/// <summary>The rows that nearly every request reads: who asks, and of which bucket.</summary>
-/// <param name="maxAge">How old they may be where others write, too.</param>
-/// <param name="time">The clock for that.</param>
+/// <summary>Caches the credential, account, identity and bucket rows that nearly every request reads.</summary>
+/// <param name="maxAge">The cache TTL, for stores with multiple writers.</param>
 internal sealed class KnownRows(TimeSpan? maxAge = null, TimeProvider? time = null)
 {
     /// <summary>Buckets by name.</summary>
@@ -16,14 +15,14 @@ internal sealed class KnownRows(TimeSpan? maxAge = null, TimeProvider? time = nu
     /// <summary>Accounts by id.</summary>
     public RowCache<AccountRecord> Accounts { get; } = new(limit: 10_000, maxAge, time);
 
-    /// <summary>Identities by what <see cref="IdentityKey"/> makes of account, kind and name.</summary>
+    /// <summary>Identities by <see cref="IdentityKey"/>.</summary>
     public RowCache<IdentityRecord> Identities { get; } = new(limit: 10_000, maxAge, time);
 
-    /// <summary>Name of an identity among all of the store.</summary>
+    /// <summary>Builds the cache key for an identity.</summary>
     public static string IdentityKey(string accountId, IdentityKind kind, string name)
         => string.Concat(accountId, "\n", Enum.GetName(kind), "\n" + IdentityRecord.KeyOf(name));
 
-    /// <summary>Forgets what the transaction changed; after its commit, before it is published.</summary>
+    /// <summary>Invalidates changed rows. Call this after the commit and before publishing it.</summary>
     public void ForgetChanged()
     {
         Buckets.ForgetChanged();

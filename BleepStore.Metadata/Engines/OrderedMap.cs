@@ -3,12 +3,12 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace BleepStore.Metadata.Engines;
 
-/// <summary>An immutable ordered map that can be entered at any key, and knows about how many bytes its values take.</summary>
+/// <summary>An immutable sorted map that supports seeking and tracks its approximate memory use.</summary>
 /// <typeparam name="TKey">The key.</typeparam>
 /// <typeparam name="TValue">The value.</typeparam>
 internal sealed class OrderedMap<TKey, TValue>
 {
-    /// <summary>What an entry costs beside its value: tree node, key and record headers.</summary>
+    /// <summary>The per-entry overhead: tree node, key and object headers.</summary>
     private const int EntryBytes = 192;
 
     private readonly ImmutableSortedSet<Entry> _entries;
@@ -31,7 +31,7 @@ internal sealed class OrderedMap<TKey, TValue>
 
     public int Count => _entries.Count;
 
-    /// <summary>The entry at a place from 0 to <see cref="Count"/> - 1.</summary>
+    /// <summary>Gets an entry by its zero-based index.</summary>
     public (TKey Key, TValue Value) this[int index] => (_entries[index].Key, _entries[index].Value);
 
     public bool TryFind(TKey key, [MaybeNullWhen(false)] out TValue value)
@@ -52,14 +52,14 @@ internal sealed class OrderedMap<TKey, TValue>
             without._entries.Add(new Entry(key, value)), _valueBytes, without.SizeBytes + EntryBytes + _valueBytes(value));
     }
 
-    /// <summary>Removes; an absent key changes nothing.</summary>
+    /// <summary>Returns the map without the given key.</summary>
     public OrderedMap<TKey, TValue> Without(TKey key)
         => TryFind(key, out var old)
             ? new OrderedMap<TKey, TValue>(_entries.Remove(new Entry(key, default!)), _valueBytes,
                 SizeBytes - EntryBytes - _valueBytes(old))
             : this;
 
-    /// <summary>Place of the first entry at or after a key; <see cref="Count"/> when there is none.</summary>
+    /// <summary>Returns the index of the first entry at or after a key, or <see cref="Count"/> if there is none.</summary>
     public int IndexAtOrAfter(TKey key)
     {
         var index = _entries.IndexOf(new Entry(key, default!));

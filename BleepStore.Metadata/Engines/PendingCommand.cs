@@ -2,10 +2,10 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Metadata.Engines;
 
-/// <summary>A command that waits for the committer, and who waits for it.</summary>
+/// <summary>A queued command and its completion.</summary>
 internal abstract class PendingCommand
 {
-    /// <summary>Its place while it waits in the queue; null once the committer took it or its request was cancelled.</summary>
+    /// <summary>The queue node, or null after the command is taken or canceled.</summary>
     public LinkedListNode<PendingCommand>? Node { get; set; }
 
     public abstract int SizeBytes { get; }
@@ -14,19 +14,19 @@ internal abstract class PendingCommand
 
     public abstract bool IsLarge { get; }
 
-    /// <summary>Names rows that it will read.</summary>
+    /// <summary>Declares the rows that the command will read.</summary>
     public abstract void NameRows(IRowNames rows);
 
     /// <summary>Applies the command and keeps its outcome.</summary>
     public abstract void Apply(IMetadataTransaction transaction);
 
-    /// <summary>Tells the outcome; only after it is durable.</summary>
+    /// <summary>Returns the result to the caller. Call this only after the commit is durable.</summary>
     public abstract void Complete();
 
     public abstract void Fail(Exception error);
 }
 
-/// <summary>A command that waits, with its outcome's type.</summary>
+/// <summary>A queued command with a typed result.</summary>
 internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) : PendingCommand
 {
     private readonly TaskCompletionSource<TResult> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -57,7 +57,7 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
         _completion.TrySetException(error);
     }
 
-    /// <summary>Lets the command leave the queue when its request is cancelled before its turn.</summary>
+    /// <summary>Removes the command from the queue if it is canceled before the committer takes it.</summary>
     public void LeaveWhenCancelled(CommandQueue queue, CancellationToken cancellationToken)
     {
         _cancellation = cancellationToken.UnsafeRegister(
@@ -71,7 +71,7 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
             state: null);
         if (_completion.Task.IsCompleted)
         {
-            // It was done before the registration could be kept.
+            // The command completed before the registration was stored.
             _cancellation.Unregister();
         }
     }

@@ -4,14 +4,12 @@ using System.Diagnostics.CodeAnalysis;
 namespace BleepStore.Metadata.Engines;
 
 /// <summary>
-/// Keeps rows that nearly every request reads. Exact: what it answers is never older than the state that was published when it was asked,
-/// because the one writer makes it forget what a commit changed before that commit is published. Where other processes write, too, it keeps rows for a
-/// stated time only. Absent rows are not kept.
+/// Caches frequently read rows. With a single writer the cache is never stale, because changed rows are invalidated before their commit is published.
+/// With multiple writers, entries expire after a TTL. Missing rows are not cached.
 /// </summary>
-/// <typeparam name="TRow">What a row holds.</typeparam>
-/// <param name="limit">Rows kept; one more empties it.</param>
-/// <param name="maxAge">How long a row is kept after it was read; null for as long as it does not change.</param>
-/// <param name="time">The clock for that.</param>
+/// <typeparam name="TRow">The record type.</typeparam>
+/// <param name="limit">The capacity. The cache is cleared when it is full.</param>
+/// <param name="maxAge">The TTL, or null to keep rows until they change.</param>
 internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimeProvider? time = null)
     where TRow : class
 {
@@ -20,19 +18,16 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
     private readonly List<string> _changed = [];
     private long _epoch;
 
-    /// <summary>Number of the state that rows are kept for: take it before a row is read, and give it to <see cref="Keep"/>.</summary>
+    /// <summary>The invalidation counter. Read it before loading a row and pass it to <see cref="Keep"/>.</summary>
     public long Epoch => Volatile.Read(ref _epoch);
 
-    /// <summary>The row, where it is kept.</summary>
     public bool TryFind(string key, [NotNullWhen(true)] out TRow? row)
     {
         row = _rows.TryGetValue(key, out var kept) && (maxAge is null || time!.GetElapsedTime(kept.KeptAt) < maxAge) ? kept.Row : null;
         return row is not null;
     }
 
-    /// <summary>
-    /// Keeps a row that was read after <paramref name="epoch"/> was taken; nothing happens where rows changed since: it may be an old one.
-    /// </summary>
+    /// <summary>Caches a row unless an invalidation has occurred since <paramref name="epoch"/>, in which case the row may be stale.</summary>
     public void Keep(string key, TRow row, long epoch)
     {
         lock (_gate)
@@ -51,12 +46,12 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
         }
     }
 
-    /// <summary>Remembers that the open transaction changes a row. For the writer's thread.</summary>
+    /// <summary>Marks a row as changed by the current transaction. Writer thread only.</summary>
     public void Change(string key) => _changed.Add(key);
 
     /// <summary>
-    /// Forgets the rows that changed; after the commit, before it is published. Those of a transaction that was rolled back may be among
-    /// them. For the writer's thread.
+    /// Invalidates the marked rows, including any from rolled-back transactions. Call this on the writer thread after the commit and before
+    /// publishing it.
     /// </summary>
     public void ForgetChanged()
     {

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace BleepStore.Metadata.Etcd;
 
-/// <summary>The names of a store's rows in etcd.</summary>
+/// <summary>Maps row keys to etcd keys under a store's prefix.</summary>
 internal sealed class EtcdKeys(string prefix)
 {
     private const string RowsBegin = "rows/";
@@ -14,15 +14,14 @@ internal sealed class EtcdKeys(string prefix)
 
     public ByteString FirstRow { get; } = ByteString.CopyFromUtf8(prefix + RowsBegin);
 
-    /// <summary>A key past all rows.</summary>
+    /// <summary>The exclusive upper bound of all row keys.</summary>
     public ByteString EndOfRows { get; } = ByteString.CopyFromUtf8(prefix + "rows0");
 
-    /// <summary>The key of a row.</summary>
     public ByteString Of(RowKey key) => UnsafeByteOperations.UnsafeWrap((byte[])[.. _rows, .. key.Bytes]);
 
-    /// <summary>The first key that is greater.</summary>
+    /// <summary>Returns the immediate successor of a key.</summary>
     public static ByteString After(ByteString key) => UnsafeByteOperations.UnsafeWrap((byte[])[.. key.Span, 0]);
 
-    /// <summary>The bytes of the row's own key.</summary>
+    /// <summary>Strips the prefix from an etcd key.</summary>
     public ReadOnlyMemory<byte> NameOf(ByteString key) => key.Memory[_rows.Length..];
 }

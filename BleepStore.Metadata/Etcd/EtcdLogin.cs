@@ -3,22 +3,22 @@ using Grpc.Core;
 
 namespace BleepStore.Metadata.Etcd;
 
-/// <summary>What requests to etcd carry: that the member needs a leader, and the token of a user, which is asked for when there is none or it is over.</summary>
-/// <param name="user">The user; null where etcd knows none.</param>
+/// <summary>Supplies the require-leader and authentication headers for etcd requests, and obtains a new token when needed.</summary>
+/// <param name="user">The credentials, or null if etcd authentication is disabled.</param>
 internal sealed class EtcdLogin(EtcdUser? user)
 {
     private const string NeedsLeader = "hasleader";
     private const string Token = "token";
 
-    // Who has no leader says so at once, instead of waiting for one.
+    // Makes a member without a leader fail immediately instead of waiting for an election.
     private static readonly Grpc.Core.Metadata WithLeader = new() { { NeedsLeader, "true" } };
 
     private readonly Lock _gate = new();
     private Task<string>? _login;
     private string? _latest;
 
-    /// <summary>The headers of a request.</summary>
-    /// <exception cref="RpcException">The user is not let in, or nobody answers.</exception>
+    /// <summary>Returns the headers for a request, authenticating first if needed.</summary>
+    /// <exception cref="RpcException">Authentication failed or the member is unreachable.</exception>
     public async ValueTask<Grpc.Core.Metadata?> GetHeadersAsync(CallInvoker member, bool needsLeader, DateTime deadline, CancellationToken cancellationToken)
     {
         if (user is null)
@@ -29,7 +29,7 @@ internal sealed class EtcdLogin(EtcdUser? user)
         Task<string> login;
         lock (_gate)
         {
-            // One for all that ask now: etcd takes its time to check a password.
+            // Concurrent requests share one login because password verification is slow.
             login = _login is { IsFaulted: false, IsCanceled: false } known ? known : _login = LogInAsync(user, member, deadline);
         }
 
@@ -42,9 +42,9 @@ internal sealed class EtcdLogin(EtcdUser? user)
         return headers;
     }
 
-    /// <summary>True when a request was refused for its token only: it had no effect, and gets another one now.</summary>
-    /// <param name="refusal">The answer.</param>
-    /// <param name="headers">What the request carried.</param>
+    /// <summary>Discards a rejected token. Returns true if the token caused the failure, so the request is safe to retry.</summary>
+    /// <param name="refusal">The error from etcd.</param>
+    /// <param name="headers">The headers of the failed request.</param>
     public bool IsOver(RpcException refusal, Grpc.Core.Metadata? headers)
     {
         if (refusal.StatusCode != StatusCode.Unauthenticated || headers?.GetValue(Token) is not { } token)
@@ -54,7 +54,7 @@ internal sealed class EtcdLogin(EtcdUser? user)
 
         lock (_gate)
         {
-            // Another request may have asked for a new one since.
+            // Another request may have already refreshed the token.
             if (_latest == token)
             {
                 (_login, _latest) = (null, null);

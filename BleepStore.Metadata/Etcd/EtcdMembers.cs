@@ -8,17 +8,17 @@ using Grpc.Net.Client;
 namespace BleepStore.Metadata.Etcd;
 
 /// <summary>
-/// Asks one member of an etcd cluster, the first one where it answers. Who fails is left for the next one; from time to time the first one is asked how it is, and is taken again when
-/// it has a leader. Repeats nothing that may have had an effect.
+/// An etcd client with failover. It prefers the first endpoint and moves to the next on failure. It periodically probes the first endpoint and
+/// switches back once that member has a leader. Requests that may have taken effect are never retried.
 /// </summary>
 internal sealed class EtcdMembers : IDisposable
 {
-    // What was on its way to a leader that died is never answered, and a new one is there about then.
+    // A request forwarded to a failed leader gets no response. An election takes about this long.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Absence = TimeSpan.FromSeconds(10);
 
-    // Longer than a request waits: on a machine that is overloaded the next one finds the connection made.
+    // Longer than the request timeout, so that a slow connection attempt can finish for the next request.
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ImmutableArray<GrpcChannel> _channels;
@@ -27,13 +27,13 @@ internal sealed class EtcdMembers : IDisposable
     private int _current;
     private long _leftAt;
 
-    /// <summary>Connects with the first request.</summary>
+    /// <summary>Creates the client. Connections open on first use.</summary>
     public EtcdMembers(EtcdOptions options, TimeProvider time)
     {
         (_time, _login) = (time, new EtcdLogin(options.User));
         _channels = [.. options.Endpoints.Select(endpoint => GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions
         {
-            // etcd has limits of its own for what it takes, and a page of rows may have any size.
+            // etcd enforces its own request limit, and responses can be any size.
             MaxReceiveMessageSize = null,
             MaxSendMessageSize = null,
             InitialReconnectBackoff = TimeSpan.FromMilliseconds(50),
@@ -43,8 +43,8 @@ internal sealed class EtcdMembers : IDisposable
         }))];
     }
 
-    /// <summary>Makes one request.</summary>
-    /// <exception cref="RowStoreException">It failed.</exception>
+    /// <summary>Sends a request to the current member.</summary>
+    /// <exception cref="RowStoreException">The request failed.</exception>
     public async Task<T> AskAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> ask, bool isCommit, CancellationToken cancellationToken, bool needsLeader = true)
     {
         var member = Choose();
@@ -62,13 +62,13 @@ internal sealed class EtcdMembers : IDisposable
         }
     }
 
-    /// <summary>Reads rows.</summary>
-    /// <exception cref="RowStoreException">It failed.</exception>
+    /// <summary>Reads a key range.</summary>
+    /// <exception cref="RowStoreException">The request failed.</exception>
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
         => AskAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options), isCommit: false, cancellationToken);
 
-    /// <summary>Follows what one member tells of changes, until it fails or has no leader any more.</summary>
-    /// <exception cref="RowStoreException">It failed.</exception>
+    /// <summary>Watches for changes on one member until it fails or loses its leader.</summary>
+    /// <exception cref="RowStoreException">The watch failed or was closed.</exception>
     public async IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var member = Choose();
@@ -85,7 +85,7 @@ internal sealed class EtcdMembers : IDisposable
 
                 if (!await call.ResponseStream.MoveNext(cancellationToken))
                 {
-                    throw new RowStoreException(RowStoreFault.Unavailable, "etcd tells nothing any more.");
+                    throw new RowStoreException(RowStoreFault.Unavailable, "etcd closed the watch stream.");
                 }
             }
             catch (RpcException) when (cancellationToken.IsCancellationRequested)
@@ -101,7 +101,7 @@ internal sealed class EtcdMembers : IDisposable
         }
     }
 
-    /// <summary>Asks every member; null for those that do not answer.</summary>
+    /// <summary>Sends a request to every member. The result is null for each member that fails.</summary>
     public async Task<ImmutableArray<T?>> AskAllAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> ask, CancellationToken cancellationToken)
         where T : class
         => [.. await Task.WhenAll(_channels.Select(async channel =>
@@ -138,7 +138,7 @@ internal sealed class EtcdMembers : IDisposable
             }
             catch (RpcException e) when (_login.IsOver(e, headers))
             {
-                // It did nothing.
+                // The request had no effect. Retry with a new token.
             }
         }
     }
@@ -171,7 +171,7 @@ internal sealed class EtcdMembers : IDisposable
         var (member, leftAt) = (Volatile.Read(ref _current), Interlocked.Read(ref _leftAt));
         if (member != 0 && _time.GetElapsedTime(leftAt) > Absence && Interlocked.CompareExchange(ref _leftAt, _time.GetTimestamp(), leftAt) == leftAt)
         {
-            // No request waits for one that is still away.
+            // Probe in the background so that requests do not wait for an unavailable member.
             _ = TryReturnAsync(member);
         }
 
@@ -191,7 +191,7 @@ internal sealed class EtcdMembers : IDisposable
         }
         catch (Exception e) when (e is RpcException or ObjectDisposedException)
         {
-            // It is asked again later.
+            // The probe is retried later.
         }
     }
 

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Metadata.Files;
 
-/// <summary>Keeps a metadata directory to one process for its life: a second one learns who holds it.</summary>
+/// <summary>An exclusive lock on a metadata directory that records the holder's process id.</summary>
 internal sealed class DirectoryLock : IDisposable
 {
     private const UnixFileMode OwnerOnlyDirectory = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -17,8 +17,8 @@ internal sealed class DirectoryLock : IDisposable
         _lock = lockFile;
     }
 
-    /// <summary>Makes the directory where it is missing, durably, and locks it.</summary>
-    /// <exception cref="MetadataUnavailableException">Another process, or another store of this one, holds it.</exception>
+    /// <summary>Locks the directory, durably creating it if needed.</summary>
+    /// <exception cref="MetadataUnavailableException">The directory is already locked by this or another process.</exception>
     public static DirectoryLock Acquire(string directory)
     {
         EnsureDirectory(Path.GetFullPath(directory));
@@ -38,7 +38,7 @@ internal sealed class DirectoryLock : IDisposable
 
         try
         {
-            // A file of its own: the locked one cannot be read by who has to name the holder.
+            // The process id goes in a separate file because other processes cannot read the locked one.
             using var name = CreatePrivate(holder, FileShare.ReadWrite);
             name.Write(System.Text.Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture)));
         }
@@ -51,7 +51,7 @@ internal sealed class DirectoryLock : IDisposable
         return new DirectoryLock(file);
     }
 
-    /// <summary>Makes a file that only its owner may read in place of whatever has that name: what a symbolic link points to stays as it is.</summary>
+    /// <summary>Creates a file with owner-only permissions, replacing any existing entry without following symbolic links.</summary>
     public static FileStream CreatePrivate(string path, FileShare share, long preallocationSize = 0)
     {
         File.Delete(path);
@@ -59,12 +59,12 @@ internal sealed class DirectoryLock : IDisposable
     }
 
     /// <summary>Opens a file that only its owner may read.</summary>
-    /// <exception cref="MetadataUnavailableException">A symbolic link stands there: only the directory itself may be one.</exception>
+    /// <exception cref="MetadataUnavailableException">The path is a symbolic link.</exception>
     public static FileStream OpenPrivate(string path, FileMode mode, FileShare share, long preallocationSize = 0)
     {
         if (new FileInfo(path).LinkTarget is not null)
         {
-            throw new MetadataUnavailableException($"{path} is a symbolic link; only the directory of the metadata may be one.", outcomeUnknown: false);
+            throw new MetadataUnavailableException($"{path} is a symbolic link. Symbolic links are not allowed inside the metadata directory.", outcomeUnknown: false);
         }
 
         var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = share, BufferSize = 0 };

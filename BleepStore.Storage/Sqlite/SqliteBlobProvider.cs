@@ -295,7 +295,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         }
     }
 
-    /// <summary>Lets content go that a stream was open on.</summary>
+    /// <summary>Releases a stream's reference to its content so that the content can be purged.</summary>
     public void EndRead(long number)
     {
         lock (_reads)
@@ -328,7 +328,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
                 {
                     if (provider._writer.Run("DELETE FROM dead WHERE content = ?", number) == 0)
                     {
-                        throw new ProviderRefusalException(FaultKind.Absent, $"the upload of {name} has ended");
+                        throw new ProviderRefusalException(FaultKind.Absent, $"the upload of {name} is no longer active");
                     }
 
                     provider.Publish(name, number, _length);

@@ -3,7 +3,7 @@ using SQLitePCL;
 
 namespace BleepStore.Storage.Sqlite;
 
-/// <summary>One connection to a database of blobs, used by one thread at a time, with its statements by their text.</summary>
+/// <summary>A connection to the blob database with a prepared statement cache. Not thread-safe.</summary>
 internal sealed class SqliteConnection : IDisposable
 {
     private readonly sqlite3 _handle;
@@ -14,8 +14,8 @@ internal sealed class SqliteConnection : IDisposable
         _handle = handle;
     }
 
-    /// <summary>Opens a database, made when absent.</summary>
-    /// <param name="settings">Pragmas of the connection.</param>
+    /// <summary>Opens the database, creating it if needed.</summary>
+    /// <param name="settings">The PRAGMA statements to run on the connection.</param>
     public static SqliteConnection Open(string path, string settings)
     {
         RequireLibrary();
@@ -36,7 +36,7 @@ internal sealed class SqliteConnection : IDisposable
         }
     }
 
-    /// <summary>Runs steps as one transaction: all of them happen or none.</summary>
+    /// <summary>Runs an action in a transaction and rolls back if it throws.</summary>
     public void InTransaction(Action work)
     {
         Run("BEGIN IMMEDIATE");
@@ -47,7 +47,7 @@ internal sealed class SqliteConnection : IDisposable
         }
         catch
         {
-            // SQLite ends some transactions by itself.
+            // SQLite rolls back automatically after some errors.
             if (raw.sqlite3_get_autocommit(_handle) == 0)
             {
                 Run("ROLLBACK");
@@ -57,14 +57,14 @@ internal sealed class SqliteConnection : IDisposable
         }
     }
 
-    /// <summary>Runs a statement without rows; the answer is how many rows it changed.</summary>
+    /// <summary>Executes a statement and returns the number of rows changed.</summary>
     public int Run(string sql, params ReadOnlySpan<SqliteValue> values)
     {
         _ = First(sql, static _ => 0, values);
         return raw.sqlite3_changes(_handle);
     }
 
-    /// <summary>The first row as <paramref name="read"/> makes it, or the default.</summary>
+    /// <summary>Returns the first row, or the default value if there is none.</summary>
     public T? First<T>(string sql, Func<SqliteRow, T> read, params ReadOnlySpan<SqliteValue> values)
     {
         var statement = Bind(sql, values);
@@ -78,7 +78,6 @@ internal sealed class SqliteConnection : IDisposable
         }
     }
 
-    /// <summary>All rows.</summary>
     public List<T> All<T>(string sql, Func<SqliteRow, T> read, params ReadOnlySpan<SqliteValue> values)
     {
         var statement = Bind(sql, values);
@@ -108,7 +107,7 @@ internal sealed class SqliteConnection : IDisposable
         _handle.Dispose();
     }
 
-    // Metadata in SQLite, which is opened first, has chosen one for the process.
+    // The SQLite metadata engine opens first and may have already selected the native library.
     private static void RequireLibrary()
     {
         try
@@ -160,14 +159,14 @@ internal sealed class SqliteConnection : IDisposable
         var error = new SqliteStorageException(code, raw.sqlite3_errmsg(_handle).utf8_to_string());
         if (code is raw.SQLITE_IOERR_FSYNC or raw.SQLITE_IOERR_DIR_FSYNC)
         {
-            ProcessFatalErrors.Instance.End(new DurabilityLostException("the database of the blobs", error));
+            ProcessFatalErrors.Instance.End(new DurabilityLostException("the blob database", error));
         }
 
         return error;
     }
 }
 
-/// <summary>A parameter of a statement: a number, a text or bytes.</summary>
+/// <summary>A statement parameter: an integer, text or blob.</summary>
 internal readonly record struct SqliteValue(long Number, string? Text = null, ReadOnlyMemory<byte>? Bytes = null)
 {
     public static implicit operator SqliteValue(long value) => new(value);
@@ -177,7 +176,7 @@ internal readonly record struct SqliteValue(long Number, string? Text = null, Re
     public static implicit operator SqliteValue(ReadOnlyMemory<byte> value) => new(0, null, value);
 }
 
-/// <summary>The row that a statement stands on.</summary>
+/// <summary>The current row of a statement.</summary>
 internal readonly struct SqliteRow(sqlite3_stmt statement)
 {
     public long Number(int column) => raw.sqlite3_column_int64(statement, column);
@@ -188,9 +187,8 @@ internal readonly struct SqliteRow(sqlite3_stmt statement)
     public ReadOnlySpan<byte> Bytes(int column) => raw.sqlite3_column_blob(statement, column);
 }
 
-/// <summary>SQLite refused a step.</summary>
-/// <param name="code">Its extended result code.</param>
-/// <param name="message">Its words.</param>
+/// <summary>Thrown when a SQLite call fails.</summary>
+/// <param name="code">The extended result code.</param>
 internal sealed class SqliteStorageException(int code, string message) : IOException($"SQLite error {code}: {message}")
 {
     public bool IsFull { get; } = code is raw.SQLITE_FULL or raw.SQLITE_IOERR_SHMSIZE;
