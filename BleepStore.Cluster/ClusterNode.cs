@@ -68,6 +68,9 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
     public static bool IsNew(ClusterSettings settings) => settings.Etcd is null ? EtcdProcess.IsNew(settings) : ListedMembership.IsNew(settings);
 
+    /// <summary>True if this node knows of other nodes, from which it can refill empty storage.</summary>
+    public bool HasPeers => !KnownMachines.OthersOf(_settings).IsEmpty;
+
     /// <summary>Marks a stopped node to restart as a single-node cluster.</summary>
     /// <exception cref="ClusterChangeException">The node has no cluster metadata.</exception>
     public static void Recover(ClusterSettings settings)

@@ -15,6 +15,11 @@ public sealed class MetadataUnavailableException(string message, bool outcomeUnk
 {
     /// <summary>True when the command may have been applied.</summary>
     public bool OutcomeUnknown { get; } = outcomeUnknown;
+
+    /// <summary>True if the command was rejected because the store is read-only, so a retry cannot succeed.</summary>
+    internal bool IsReadOnly { get; private init; }
+
+    internal static MetadataUnavailableException ReadOnly() => new("The metadata store is read-only.", outcomeUnknown: false) { IsReadOnly = true };
 }
 
 /// <summary>The data was written by a newer release, or is not ours; the start stops with this sentence.</summary>

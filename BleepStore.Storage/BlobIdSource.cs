@@ -1,12 +1,18 @@
 namespace BleepStore.Storage;
 
-/// <summary>Hands out the blob ids of one boot of one node. Thread safe; the first sequence is 1.</summary>
-/// <param name="node">The number the store gave to this node; 0 embedded.</param>
-/// <param name="boot">A boot that was made durable (see <see cref="Local.StorageRoot.Claim"/>) before the first id is asked for.</param>
+/// <summary>Generates the blob ids of one boot of one node. Thread safe.</summary>
+/// <param name="node">The node number; 0 for a single server.</param>
+/// <param name="boot">A boot that is already durable (see <see cref="Local.StorageRoot.Claim"/>).</param>
 public sealed class BlobIdSource(uint node, uint boot)
 {
     private ulong _sequence;
 
-    /// <summary>An id that was never returned before.</summary>
+    /// <summary>Starts after <paramref name="sequenceBase"/> instead of after 0.</summary>
+    internal BlobIdSource(uint node, uint boot, ulong sequenceBase)
+        : this(node, boot) => _sequence = sequenceBase;
+
+    internal ulong LastSequence => Interlocked.Read(ref _sequence);
+
+    /// <summary>Returns an id that this source has not returned before.</summary>
     public BlobId Next() => new(node, boot, Interlocked.Increment(ref _sequence));
 }

@@ -32,6 +32,7 @@ internal sealed partial class S3Pipeline(
     S3ResponseWriter writer,
     IEnumerable<IRequestObserver> observers,
     ReadDamage damage,
+    ReadOnlyMode readOnly,
     TimeProvider time,
     ILogger<S3Pipeline> logger)
 {
@@ -173,6 +174,11 @@ internal sealed partial class S3Pipeline(
 
     private async ValueTask<S3Response> HandleAsync(IS3Handler handler, S3Request request, CancellationToken cancellationToken)
     {
+        if (readOnly.Rejects(request.Definition.Method))
+        {
+            return ReadOnlyMode.Error;
+        }
+
         var response = await handler.HandleAsync(request, cancellationToken);
         events.Made(request.Event);
         return response;

@@ -69,6 +69,10 @@ internal sealed class CosmosRowStore : IRowStore
     }
 
     /// <inheritdoc/>
+    public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken)
+        => ValueTask.FromResult($"{Name} {_client.Endpoint.Host}/{_container.Database.Id}/{_container.Id}");
+
+    /// <inheritdoc/>
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
         => await FindAsync(HeadId, cancellationToken) is { } item ? new HeadRow(item.Version, item.Value) : null;
 

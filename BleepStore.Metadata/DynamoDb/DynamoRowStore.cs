@@ -68,6 +68,14 @@ internal sealed class DynamoRowStore : IRowStore
     }
 
     /// <inheritdoc/>
+    public async ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken)
+    {
+        // The ARN's account, but not its Region, which changes when a global table fails over.
+        var table = await AskAsync(token => _client.DescribeTableAsync(_table, token), isCommit: false, cancellationToken);
+        return $"{Name} {table.Table.TableArn?.Split(':').ElementAtOrDefault(4)}/{_table}";
+    }
+
+    /// <inheritdoc/>
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
     {
         var found = await AskAsync(

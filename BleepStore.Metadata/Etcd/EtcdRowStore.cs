@@ -56,6 +56,13 @@ internal sealed class EtcdRowStore : IRowStore
     }
 
     /// <inheritdoc/>
+    public async ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken)
+    {
+        var response = await _members.RangeAsync(new RangeRequest { Key = _keys.Head, CountOnly = true }, cancellationToken);
+        return $"{Name} {response.Header.ClusterId:x}/{Convert.ToHexStringLower(_keys.Head.Span)}";
+    }
+
+    /// <inheritdoc/>
     public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ReadHeadAsync(LatestRevision, cancellationToken);
 
     /// <inheritdoc/>

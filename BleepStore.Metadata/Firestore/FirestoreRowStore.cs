@@ -64,6 +64,9 @@ internal sealed class FirestoreRowStore : IRowStore
     private string Documents => $"{_database}/documents";
 
     /// <inheritdoc/>
+    public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken) => ValueTask.FromResult($"{Name} {_database}/{_collection}");
+
+    /// <inheritdoc/>
     public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ReadHeadAsync(at: null, cancellationToken);
 
     /// <inheritdoc/>

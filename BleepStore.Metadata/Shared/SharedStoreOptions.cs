@@ -6,6 +6,9 @@ internal sealed record SharedStoreOptions
     /// <summary>The id that a new store gets; null for one made by chance.</summary>
     public string? NewStoreId { get; init; }
 
+    /// <summary>True to reject commands and to fail, rather than create a store, if the database is empty.</summary>
+    public bool IsReadOnly { get; init; }
+
     /// <summary>How long a request to the database is repeated before its caller is told.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(8);
 

@@ -48,7 +48,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
                 // Nobody commits: the queue is closed from the start, and there is no reserve to keep.
                 _reserve = new SpaceReserve(Path.GetFullPath(options.Path), sizeBytes: 0, options.MeasureFreeBytes);
                 _queue = new CommandQueue(limit: 0, bytesLimit: 0);
-                _queue.Close(new MetadataUnavailableException("The metadata store is opened for reading alone.", outcomeUnknown: false));
+                _queue.Close(MetadataUnavailableException.ReadOnly());
                 (StoreId, _sequenceWhenOpened) = ReadIdentity();
                 return;
             }

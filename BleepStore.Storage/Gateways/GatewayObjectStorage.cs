@@ -30,6 +30,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
         _time = time ?? TimeProvider.System;
         _provider = provider;
         _calls = new ProviderCalls(provider, patience ?? new ProviderPatience(), _time);
+        OwnerFile = new ProviderOwnerFile(provider, _calls, isVersioned: naming == ObjectNaming.Key);
     }
 
     /// <inheritdoc/>
@@ -49,6 +50,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     /// <summary>The highest boot number that may have written to this location, or 0 if it is unclaimed.</summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
+
+    internal IOwnerFile OwnerFile { get; }
 
     /// <summary>Opens the backend and reads its store identity. Takes ownership of the provider.</summary>
     /// <exception cref="StorageUnavailableException">The provider is unreachable or rejected the request.</exception>
@@ -282,17 +285,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
     }
 
     private async Task<StoreIdentity?> ReadIdentityAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            using var content = await _calls.RunAsync(token => _provider.GetAsync(IdentityName, 0, IdentityMaximumBytes, token), cancellationToken);
-            var bytes = new byte[IdentityMaximumBytes];
-            var length = await content.Stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken);
-            return StoreIdentity.Parse(bytes.AsMemory(0, length), $"{_provider.Place}/{IdentityName}");
-        }
-        catch (ProviderFaultException e) when (e.Kind == FaultKind.Absent)
-        {
-            return null;
-        }
-    }
+        => await _calls.ReadSmallObjectAsync(IdentityName, IdentityMaximumBytes, cancellationToken) is { } bytes
+            ? StoreIdentity.Parse(bytes, $"{_provider.Place}/{IdentityName}")
+            : null;
 }

@@ -94,6 +94,27 @@ internal sealed class ProviderCalls(IBlobProvider provider, ProviderPatience pat
     /// <summary>Waits for in-flight requests from an earlier process to reach the provider.</summary>
     public Task SettleAsync(CancellationToken cancellationToken) => Task.Delay(patience.Settling, time, cancellationToken);
 
+    /// <summary>Reads up to <paramref name="maximumBytes"/> of an object. Returns null if it does not exist.</summary>
+    public async Task<byte[]?> ReadSmallObjectAsync(string name, int maximumBytes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RunAsync(
+                async token =>
+                {
+                    using var content = await provider.GetAsync(name, 0, maximumBytes, token);
+                    var bytes = new byte[maximumBytes];
+                    var length = await content.Stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, token);
+                    return bytes[..length];
+                },
+                cancellationToken);
+        }
+        catch (ProviderFaultException e) when (e.Kind is FaultKind.Absent or FaultKind.OutOfRange)
+        {
+            return e.Kind == FaultKind.Absent ? null : [];
+        }
+    }
+
     public IOException ToException(ProviderFault fault, int attempts, Exception? cause) => fault.Kind switch
     {
         FaultKind.Absent or FaultKind.Exists or FaultKind.OutOfRange => new ProviderFaultException(fault, attempts, cause),

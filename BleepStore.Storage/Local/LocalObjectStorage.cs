@@ -130,6 +130,13 @@ public sealed class LocalObjectStorage : IObjectStorage
     public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        if (_root.IsReadOnly)
+        {
+            using var identity = _fileSystem.OpenFile(Path.Join(_root.Path, StorageRoot.IdentityFile), writable: false)
+                ?? throw new FileNotFoundException($"{_root.Path} has no {StorageRoot.IdentityFile}.");
+            return;
+        }
+
         long number = Interlocked.Increment(ref _healthChecks);
         string path = Path.Join(_root.Temporary, string.Create(CultureInfo.InvariantCulture, $"health-{number}"));
         try

@@ -218,7 +218,7 @@ public sealed class StorageRoot : IDisposable
             found = false;
             foreach (var entry in FileSystem.List(directory))
             {
-                if (entry.Kind != FileKind.Directory)
+                if (entry.Kind != FileKind.Directory && IsTemporaryName(entry.Name))
                 {
                     found |= FileSystem.Delete(System.IO.Path.Join(directory, entry.Name));
                 }
@@ -226,6 +226,13 @@ public sealed class StorageRoot : IDisposable
         }
         while (found);
     }
+
+    // The root may be a directory that already had a .tmp folder with another program's files.
+    private static bool IsTemporaryName(string name)
+        => name == IOwnerFile.Name
+            || BlobId.TryParse(name, out _)
+            || (name.StartsWith("health-", StringComparison.Ordinal) && name["health-".Length..].All(char.IsAsciiDigit))
+            || (name.Split('.') is [{ Length: 16 } pack, _] && pack.All(char.IsAsciiHexDigitLower));
 
     // A previous process may have crashed between creating the root and syncing its parent.
     private static void SyncNameOf(IFileSystem fileSystem, string root)

@@ -165,7 +165,7 @@ internal sealed class S3TestHost : IAsyncDisposable
         services.AddSingleton(storage);
         services.AddSingleton(InlineLimit.Of(InlineThreshold, metadata.MaxInlineBytes));
         services.AddSingleton(new BlobIdSource(0, boot));
-        services.AddSingleton(new NodeBoot(0, boot, MaySweep: true));
+        services.AddSingleton(new NodeBoot(0, boot));
     }
 
     private sealed class FixedCredentials : ICredentialLookup

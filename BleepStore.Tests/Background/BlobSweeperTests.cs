@@ -1,4 +1,5 @@
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
 using BleepStore.Tests.Api;
@@ -22,14 +23,15 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
         await bucket.PutPartAsync("upload", upload, 1, [1, 2, 3]);
         var boot = (await host.Metadata.ListBootsAsync(0, Token))[^1].Boot;
         var orphan = await WriteAsync(0, boot, 1_000_000);
+        var ofAClone = await WriteAsync(0, boot, NodeBoot.WithRandomBase(0, boot).SequenceBase + 1);
         var ofNow = await WriteAsync(0, boot + 1, 1);
         var ofAnotherNode = await WriteAsync(7, 1, 1);
 
         // The boot of the host becomes an earlier one.
         await host.Metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = 0, RootHighestBoot = 0 }, Token);
-        (await SweeperOf(boot + 1, maySweep: false).SweepAsync(Token)).ShouldBe(0);
-        (await SweeperOf(boot + 1, maySweep: true).SweepAsync(Token)).ShouldBe(1);
+        (await SweeperOf(boot + 1).SweepAsync(Token)).ShouldBe(1);
         (await IsThereAsync(orphan)).ShouldBeFalse();
+        (await IsThereAsync(ofAClone)).ShouldBeTrue();
         (await IsThereAsync(ofNow)).ShouldBeTrue();
         (await IsThereAsync(ofAnotherNode)).ShouldBeTrue();
         (await bucket.GetAsync("key")).Text.ShouldBe("Hello");
@@ -38,7 +40,7 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
 
         // Swept once, a boot is not looked at again.
         var late = await WriteAsync(0, boot, 1_000_001);
-        (await SweeperOf(boot + 1, maySweep: true).SweepAsync(Token)).ShouldBe(0);
+        (await SweeperOf(boot + 1).SweepAsync(Token)).ShouldBe(0);
         (await IsThereAsync(late)).ShouldBeTrue();
     }
 
@@ -55,17 +57,23 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
             Fault = call => call == StorageCall.Delete && ++calls == 2 ? DiskErrors.Input() : null,
         };
 
-        (await SweeperOf(boot + 1, maySweep: true, storage).SweepAsync(Token)).ShouldBe(calls - 1);
+        (await SweeperOf(boot + 1, storage).SweepAsync(Token)).ShouldBe(calls - 1);
         calls.ShouldBeGreaterThanOrEqualTo(3);
-        (await SweeperOf(boot + 1, maySweep: true).SweepAsync(Token)).ShouldBe(1);
+        (await SweeperOf(boot + 1).SweepAsync(Token)).ShouldBe(1);
         foreach (var orphan in orphans)
         {
             (await IsThereAsync(orphan)).ShouldBeFalse();
         }
     }
 
-    private BlobSweeper SweeperOf(uint boot, bool maySweep, IObjectStorage? storage = null) => new(
-        fixture.Host.Metadata, storage ?? fixture.Host.Storage, new NodeBoot(0, boot, maySweep), TimeProvider.System, NullLogger<BlobSweeper>.Instance);
+    private BlobSweeper SweeperOf(uint boot, IObjectStorage? storage = null) => new(
+        fixture.Host.Metadata,
+        storage ?? fixture.Host.Storage,
+        new NodeBoot(0, boot),
+        StorageOwnership.Untracked(fixture.Host.Metadata),
+        DeletionSettings.Default with { Quarantine = TimeSpan.Zero },
+        TimeProvider.System,
+        NullLogger<BlobSweeper>.Instance);
 
     private ValueTask<StoredBlob> WriteAsync(uint node, uint boot, ulong sequence) => fixture.Host.Storage.WriteAsync(
         new BlobAddress("bucket", "key", new BlobId(node, boot, sequence)), new MemoryStream([1, 2, 3]), 3, Token);

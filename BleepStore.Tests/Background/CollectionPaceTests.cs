@@ -1,4 +1,5 @@
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
@@ -25,7 +26,7 @@ public sealed class CollectionPaceTests
         var before = await metadata.ReadGarbageAsync(after: null, long.MaxValue, int.MaxValue, Token);
         before.Length.ShouldBe(Garbage);
         var collector = new GarbageCollector(
-            metadata, storage, new ReaderRegistry(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
+            metadata, storage, StorageOwnership.Untracked(metadata), DeletionSettings.Default, new ReaderRegistry(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
 
         (await collector.CollectBatchAsync(Token)).ShouldBeTrue();
 

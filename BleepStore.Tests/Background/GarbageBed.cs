@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
@@ -51,7 +52,7 @@ internal sealed class GarbageBed : IAsyncDisposable
 
     /// <summary>A collector that sees the metadata as it is given.</summary>
     public GarbageCollector Collector(IMetadataStore? metadata = null) => new(
-        metadata ?? Metadata, Storage, Readers, NoCrashPoints.Instance, Time, NullLogger<GarbageCollector>.Instance);
+        metadata ?? Metadata, Storage, StorageOwnership.Untracked(metadata ?? Metadata), DeletionSettings.Default, Readers, NoCrashPoints.Instance, Time, NullLogger<GarbageCollector>.Instance);
 
     public async Task<ObjectRecord> PutAsync(string key)
     {

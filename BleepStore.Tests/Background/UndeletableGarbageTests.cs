@@ -1,4 +1,5 @@
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
@@ -39,7 +40,7 @@ public sealed class UndeletableGarbageTests : IAsyncDisposable
         await FillAsync();
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(_log));
         var collector = new GarbageCollector(
-            _metadata, _storage, new ReaderRegistry(), NoCrashPoints.Instance, _time, loggers.CreateLogger<GarbageCollector>());
+            _metadata, _storage, StorageOwnership.Untracked(_metadata), DeletionSettings.Default, new ReaderRegistry(), NoCrashPoints.Instance, _time, loggers.CreateLogger<GarbageCollector>());
 
         await RunAsync(collector);
 
@@ -73,7 +74,7 @@ public sealed class UndeletableGarbageTests : IAsyncDisposable
         await bed.PutPartsAsync("key", parts);
         await bed.DeleteAsync("key");
         await using var storage = new DamagedStorage(bed.Storage, damaged, damaged);
-        var collector = new GarbageCollector(bed.Metadata, storage, bed.Readers, NoCrashPoints.Instance, bed.Time, NullLogger<GarbageCollector>.Instance);
+        var collector = new GarbageCollector(bed.Metadata, storage, StorageOwnership.Untracked(bed.Metadata), DeletionSettings.Default, bed.Readers, NoCrashPoints.Instance, bed.Time, NullLogger<GarbageCollector>.Instance);
 
         await GarbageBed.RunAsync(collector);
         (await bed.BlobsAsync()).ShouldBe([damaged]);

@@ -32,7 +32,7 @@ internal static class StoreAudit
         var boot = await metadata.ExecuteAsync(
             new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = 0, RootHighestBoot = root.HighestBoot }, cancellationToken);
         root.Claim(metadata.StoreId, boot);
-        var store = new OpenedStore(metadata, storage, metadata.StoreId, new NodeBoot(0, boot, MaySweep: true), RootKey.Generate());
+        var store = new OpenedStore(metadata, storage, metadata.StoreId, new NodeBoot(0, boot), RootKey.Generate());
         return await CheckAsync(store, cancellationToken);
     }
 
@@ -40,10 +40,12 @@ internal static class StoreAudit
     public static async Task<(int Blobs, int Swept)> CheckAsync(OpenedStore store, CancellationToken cancellationToken)
     {
         var (metadata, storage) = (store.Metadata, store.Storage);
-        var sweeper = new BlobSweeper(metadata, storage, store.Boot, TimeProvider.System, NullLogger<BlobSweeper>.Instance);
+        store.Ownership.Mismatch.ShouldBeNull("a crash must not look like stale metadata");
+        var immediate = new DeletionSettings(Quarantine: TimeSpan.Zero, GracePeriod: TimeSpan.Zero);
+        var sweeper = new BlobSweeper(metadata, storage, store.Boot, store.Ownership, immediate, TimeProvider.System, NullLogger<BlobSweeper>.Instance);
         var swept = await sweeper.SweepAsync(cancellationToken);
         var collector = new GarbageCollector(
-            metadata, storage, new ReaderRegistry(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
+            metadata, storage, store.Ownership, immediate, new ReaderRegistry(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
         while (await collector.CollectBatchAsync(cancellationToken))
         {
             // Until nothing is left that may go.

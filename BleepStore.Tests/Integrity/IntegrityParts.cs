@@ -18,7 +18,7 @@ internal static class IntegrityParts
             storage,
             new ObjectReader(metadata, storage),
             new ReaderRegistry(),
-            new NodeBoot(Node: 0, Boot: 1, MaySweep: true),
+            new NodeBoot(Node: 0, Boot: 1),
             new DamageCounts(),
             time,
             NullLogger<IntegrityChecks>.Instance);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Operations.Uploads;
 using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
@@ -81,7 +82,7 @@ public sealed class InterruptedCheckTests : IAsyncDisposable
         else
         {
             // The boot of all blobs is over, so that being in flight excuses none.
-            var settings = new FsckSettings(new NodeBoot(Node: 0, Boot: 2, MaySweep: true));
+            var settings = new FsckSettings(new NodeBoot(Node: 0, Boot: 2));
             await new Fsck(metadata, storage, reader, _readers, TimeProvider.System).RunAsync(settings, run, Token);
         }
 
@@ -205,7 +206,7 @@ public sealed class InterruptedCheckTests : IAsyncDisposable
     private async Task CollectAsync()
     {
         var collector = new GarbageCollector(
-            _metadata, _storage, _readers, NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
+            _metadata, _storage, StorageOwnership.Untracked(_metadata), DeletionSettings.Default, _readers, NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
         for (var empty = 0; empty < 2;)
         {
             empty = await collector.CollectBatchAsync(Token) ? 0 : empty + 1;

@@ -74,7 +74,7 @@ public sealed class PacingTests
     }
 
     private static ServerPresence Alone(TimeProvider time)
-        => new(new MemoryMetadataStore(), new ReaderRegistry(), new NodeBoot(0, 1, MaySweep: true), time, NullLogger<ServerPresence>.Instance);
+        => new(new MemoryMetadataStore(), new ReaderRegistry(), new NodeBoot(0, 1), time, NullLogger<ServerPresence>.Instance);
 
     private static async Task UntilAsync(Func<bool> condition, string transition)
     {

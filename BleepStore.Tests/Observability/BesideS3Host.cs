@@ -54,7 +54,7 @@ internal sealed class BesideS3Host : IAsyncDisposable
         builder.Services.AddSingleton(new S3RequestParser(["s3.example.com"]));
         builder.Services.AddSingleton<ReaderRegistry>();
         builder.Services.AddSingleton<ObjectReader>();
-        builder.Services.AddSingleton(new NodeBoot(Node: 0, Boot: 1, MaySweep: true));
+        builder.Services.AddSingleton(new NodeBoot(Node: 0, Boot: 1));
         builder.Services.AddSingleton<DamageCounts>();
         builder.Services.AddSingleton<IntegrityChecks>();
         builder.Services.AddObservability(settings ?? new ObservabilitySettings(), _ => () => host!.IsReady);

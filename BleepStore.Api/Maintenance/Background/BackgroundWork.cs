@@ -1,6 +1,5 @@
 using BleepStore.Api.Maintenance.Lifecycle;
 using BleepStore.Api.Maintenance.Presence;
-using BleepStore.Metadata;
 
 namespace BleepStore.Api.Maintenance.Background;
 
@@ -13,19 +12,17 @@ internal sealed partial class BackgroundWork(
     GarbageCollector collector,
     UploadReaper reaper,
     LifecycleWork lifecycle,
-    IMetadataStore metadata,
     ServerPresence presence,
     TimeProvider time,
     ILogger<BackgroundWork> logger) : BackgroundService
 {
-    // Other servers end without a start of this one.
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan CollectInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReapInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PauseBetweenBatches = TimeSpan.FromMilliseconds(5);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
-        RunAsync("sweep", async () => await sweeper.SweepAsync(stoppingToken) < 0, metadata.IsShared ? SweepInterval : null, stoppingToken),
+        RunAsync("sweep", async () => await sweeper.SweepAsync(stoppingToken) < 0, SweepInterval, stoppingToken),
         RunAsync("collection", () => CollectAsync(stoppingToken), CollectInterval, stoppingToken),
         RunAsync("reaping", () => reaper.ReapBatchAsync(stoppingToken), ReapInterval, stoppingToken),
         RunAsync("lifecycle", () => lifecycle.RunBatchAsync(stoppingToken), lifecycle.Interval, stoppingToken));
@@ -37,7 +34,7 @@ internal sealed partial class BackgroundWork(
     }
 
     /// <summary>Repeats <paramref name="batch"/> while it says there is more, then waits; once where there is no interval.</summary>
-    private async Task RunAsync(string name, Func<ValueTask<bool>> batch, TimeSpan? interval, CancellationToken cancellationToken)
+    private async Task RunAsync(string name, Func<ValueTask<bool>> batch, TimeSpan interval, CancellationToken cancellationToken)
     {
         await Task.Yield();
         while (!cancellationToken.IsCancellationRequested)
@@ -47,11 +44,6 @@ internal sealed partial class BackgroundWork(
                 while (presence.IsLeader && await batch())
                 {
                     await Task.Delay(PauseBetweenBatches, time, cancellationToken);
-                }
-
-                if (interval is null)
-                {
-                    return;
                 }
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -65,7 +57,7 @@ internal sealed partial class BackgroundWork(
 
             try
             {
-                await Task.Delay(interval ?? ReapInterval, time, cancellationToken);
+                await Task.Delay(interval, time, cancellationToken);
             }
             catch (OperationCanceledException)
             {

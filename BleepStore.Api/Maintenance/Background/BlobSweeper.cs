@@ -1,3 +1,4 @@
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -5,21 +6,25 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Background;
 
-/// <summary>This process's place in the history of its node.</summary>
-/// <param name="Node">Number of the node; 0 embedded.</param>
-/// <param name="Boot">Number of this boot.</param>
-/// <param name="MaySweep">False where the metadata is older than the storage root (it was restored): then an operator decides.</param>
-internal sealed record NodeBoot(uint Node, uint Boot, bool MaySweep);
-
 /// <summary>
-/// After a start, deletes blobs of earlier boots that no row names: what a kill between blob and command left behind. This boot's own are never
-/// touched, so nothing in flight can be; nor are those of boots that the metadata does not know or knows as done.
+/// Quarantines the blobs that a crash left without a reference, and deletes them when the quarantine ends. Quarantined blobs stay in place, so
+/// newer metadata that references them can be put back at any time.
 /// </summary>
-internal sealed partial class BlobSweeper(IMetadataStore metadata, IObjectStorage storage, NodeBoot boot, TimeProvider time, ILogger<BlobSweeper> logger)
+internal sealed partial class BlobSweeper(
+    IMetadataStore metadata,
+    IObjectStorage storage,
+    NodeBoot boot,
+    StorageOwnership ownership,
+    DeletionSettings settings,
+    TimeProvider time,
+    ILogger<BlobSweeper> logger)
 {
-    private const int BlobsPerPause = 1000;
+    private static readonly TimeSpan AbandonedUploadInterval = TimeSpan.FromDays(1);
 
-    /// <summary>Sweeps all boots that were not; the answer is how many blobs were deleted.</summary>
+    private readonly OrphanScanner _scanner = new(metadata, storage, boot, ownership, time);
+    private (uint OldestBoot, long Timestamp)? _lastUploadCleanup;
+
+    /// <summary>Runs one pass and returns the number of blobs deleted. The storage is listed only if a boot or a quarantine has ended.</summary>
     public async ValueTask<int> SweepAsync(CancellationToken cancellationToken)
     {
         if (!metadata.IsDurable || !storage.IsDurable)
@@ -27,46 +32,79 @@ internal sealed partial class BlobSweeper(IMetadataStore metadata, IObjectStorag
             return 0;
         }
 
-        await WriteQueue.RunLeftAsync(metadata, time, cancellationToken);
-
-        // Of several servers the first that lives is the bound.
-        var (_, servers) = await metadata.ListServersAsync(cancellationToken);
-        await storage.RemoveUnfinishedAsync(boot.Node, servers.Select(server => server.Boot).Append(boot.Boot).Min(), cancellationToken);
-        if (!boot.MaySweep)
+        if (metadata.IsShared)
         {
-            Log.Waiting(logger);
-            return 0;
+            await WriteQueue.RunLeftAsync(metadata, time, cancellationToken);
         }
 
-        var rule = await SweepRule.ReadAsync(metadata, boot, cancellationToken);
-        if (rule.Boots.Count == 0)
+        if (!await ownership.VerifyAsync(cancellationToken))
         {
             return 0;
         }
 
-        var (seen, deleted, refused) = (0, 0, 0);
-        await foreach (var blob in storage.ListAsync(cancellationToken))
+        var history = await BootHistory.ReadAsync(metadata, boot, cancellationToken);
+        var due = history.Unswept.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value)).ToDictionary();
+        var oldest = history.Running.Min();
+        if (due.Count > 0 || _lastUploadCleanup is not { } last || last.OldestBoot != oldest || time.GetElapsedTime(last.Timestamp) >= AbandonedUploadInterval)
         {
-            if (rule.MayDelete(blob.Id) && await metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken) is null)
-            {
-                _ = await TryDeleteAsync(blob, cancellationToken) ? deleted++ : refused++;
-            }
-
-            if (++seen % BlobsPerPause == 0)
-            {
-                await Task.Delay(TimeSpan.FromMilliseconds(5), time, cancellationToken);
-            }
+            // This also waits for the requests of a killed process to reach the provider.
+            await storage.RemoveUnfinishedAsync(boot.Node, oldest, cancellationToken);
+            _lastUploadCleanup = (oldest, time.GetTimestamp());
         }
 
-        // What the disk refuses now is for the next start: nobody looks at a boot again that was swept.
-        foreach (var number in rule.Boots.Where(_ => refused == 0))
-        {
-            await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = number }, cancellationToken);
-        }
-
-        Log.Swept(logger, seen > 0 ? LogLevel.Information : LogLevel.Debug, seen, deleted);
-        return deleted;
+        return due.Count == 0 ? 0 : await SweepBootsAsync(due, cancellationToken);
     }
+
+    private async ValueTask<int> SweepBootsAsync(Dictionary<uint, UnsweptBoot> due, CancellationToken cancellationToken)
+    {
+        var (seen, deleted, quarantined) = (0, 0, 0);
+        var bootsWithOrphans = new HashSet<uint>();
+        await foreach (var orphans in _scanner.ScanAsync(IsDue, cancellationToken))
+        {
+            if (orphans.Count > 0 && !await ownership.VerifyAsync(cancellationToken))
+            {
+                return deleted;
+            }
+
+            foreach (var (blob, writer) in orphans.Where(orphan => orphan.Writer is not null))
+            {
+                if (IsExpired(writer!) && await TryDeleteAsync(blob, cancellationToken))
+                {
+                    deleted++;
+                }
+                else
+                {
+                    quarantined++;
+                    bootsWithOrphans.Add(blob.Id.Boot);
+                }
+            }
+
+            await Task.Yield();
+        }
+
+        foreach (var (number, ended) in due)
+        {
+            if (bootsWithOrphans.Contains(number))
+            {
+                await ended.QuarantineAsync(metadata, time.GetUtcNow(), cancellationToken);
+            }
+            else
+            {
+                await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = number }, cancellationToken);
+            }
+        }
+
+        Log.Swept(logger, seen > 0 ? LogLevel.Information : LogLevel.Debug, seen, quarantined, deleted);
+        return deleted;
+
+        bool IsDue(BlobId id)
+        {
+            seen++;
+            return due.ContainsKey(id.Boot);
+        }
+    }
+
+    private bool IsExpired(UnsweptBoot ended) => settings.Quarantine == TimeSpan.Zero || time.GetUtcNow() - ended.QuarantinedAt >= settings.Quarantine;
 
     private async ValueTask<bool> TryDeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
@@ -77,20 +115,17 @@ internal sealed partial class BlobSweeper(IMetadataStore metadata, IObjectStorag
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Log.NotDeleted(logger, blob.Id, e);
+            Log.DeleteFailed(logger, blob.Id, e);
             return false;
         }
     }
 
     private static partial class Log
     {
-        [LoggerMessage(EventId = 1211, Message = "Swept {Seen} blobs of earlier boots, deleted {Deleted} that no row names")]
-        public static partial void Swept(ILogger logger, LogLevel level, int seen, int deleted);
+        [LoggerMessage(EventId = 1211, Message = "Swept {Seen} blobs: {Quarantined} orphans quarantined, {Deleted} deleted after quarantine")]
+        public static partial void Swept(ILogger logger, LogLevel level, int seen, int quarantined, int deleted);
 
-        [LoggerMessage(1212, LogLevel.Warning, "The storage root knows later boots than the metadata: it may have been restored. Nothing is swept")]
-        public static partial void Waiting(ILogger logger);
-
-        [LoggerMessage(1213, LogLevel.Error, "Blob {Blob} of an earlier boot, which no row names, could not be deleted; the next start tries again")]
-        public static partial void NotDeleted(ILogger logger, BlobId blob, Exception exception);
+        [LoggerMessage(1213, LogLevel.Error, "Failed to delete orphaned blob {Blob}; the next sweep will retry")]
+        public static partial void DeleteFailed(ILogger logger, BlobId blob, Exception exception);
     }
 }

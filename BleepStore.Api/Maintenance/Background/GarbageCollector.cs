@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -15,7 +16,14 @@ namespace BleepStore.Api.Maintenance.Background;
 #pragma warning disable CA1001 // The semaphore holds no handle as it is used here, so that it needs no end.
 internal sealed partial class GarbageCollector(
 #pragma warning restore CA1001
-    IMetadataStore metadata, IObjectStorage storage, ReaderRegistry readers, ICrashPoints crashPoints, TimeProvider time, ILogger<GarbageCollector> logger)
+    IMetadataStore metadata,
+    IObjectStorage storage,
+    StorageOwnership ownership,
+    DeletionSettings settings,
+    ReaderRegistry readers,
+    ICrashPoints crashPoints,
+    TimeProvider time,
+    ILogger<GarbageCollector> logger)
 {
     // Few enough to share a commit with the commands of requests: a larger command takes turns with them. Measured beside a backlog: commands of
     // 256 rows held 3,000 PUT/s up for half a second. Deletes are durable one by one, but those of one command wait together and share their syncs.
@@ -25,6 +33,7 @@ internal sealed partial class GarbageCollector(
     private static readonly TimeSpan BetweenWarnings = TimeSpan.FromMinutes(10);
 
     private readonly GarbageTurns _turns = new(metadata, time);
+    private readonly DeletionGrace _grace = new(metadata, settings.GracePeriod, time);
     private readonly SemaphoreSlim _gate = new(1);
     private int _failedRows;
     private Exception? _failure;
@@ -36,9 +45,16 @@ internal sealed partial class GarbageCollector(
         await _gate.WaitAsync(cancellationToken);
         try
         {
+            if (ownership.Mismatch is not null)
+            {
+                return false;
+            }
+
+            var graceLimit = await _grace.GetLimitAsync(cancellationToken);
+
             // In this order: see ReaderRegistry.
             var published = metadata.PublishedSequence;
-            var upTo = readers.Oldest(published);
+            var upTo = Math.Min(readers.Oldest(published), graceLimit);
             var held = readers.Held();
             var (entries, hasMore) = await _turns.NextAsync(upTo, held, RowsPerCommand, cancellationToken);
             if (entries.Count > 0)
@@ -68,8 +84,14 @@ internal sealed partial class GarbageCollector(
         var done = new ConcurrentBag<GarbageEntry>();
         try
         {
+            if (!await ownership.VerifyAsync(cancellationToken))
+            {
+                _turns.Leave();
+                return;
+            }
+
             await CollectBlobsAsync(entries, held, done, cancellationToken);
-            foreach (var entry in entries.Where(entry => entry.Segment is null))
+            foreach (var entry in entries.Where(entry => entry.Segment is null && ownership.Mismatch is null))
             {
                 await CollectAsync(entry, held, done, cancellationToken);
             }
@@ -174,6 +196,11 @@ internal sealed partial class GarbageCollector(
             if (page.IsEmpty)
             {
                 break;
+            }
+
+            if (after > 0 && !await ownership.VerifyAsync(cancellationToken))
+            {
+                return false;
             }
 
             after = page[^1].PartNumber;

@@ -29,7 +29,6 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     private long _damaged;
     private long _repaired;
     private long _orphans;
-    private bool _hasDamagedRows;
     private long _expectedBytes;
     private double? _share;
 
@@ -53,21 +52,6 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 
     /// <summary>Share of the phase that is done, about; null when nobody knows how much there is.</summary>
     public double? Share => State == CheckState.Done ? 1 : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes) : _share;
-
-    /// <summary>
-    /// True when rows (other than counters) were found to be wrong, repaired or not: what no row names may then be all that is left of
-    /// something.
-    /// </summary>
-    public bool HasDamagedRows
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _hasDamagedRows;
-            }
-        }
-    }
 
     /// <summary>Begins a phase.</summary>
     /// <param name="phase">What is looked at, in words.</param>
@@ -95,7 +79,6 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
             _damaged += finding.IsDamage ? 1 : 0;
             _repaired += finding.IsRepaired ? 1 : 0;
             _orphans += finding is { Kind: FindingKind.BlobOrphan, IsRepaired: false } ? 1 : 0;
-            _hasDamagedRows |= finding is { IsOfBytes: false, Kind: not (FindingKind.BlobOrphan or FindingKind.CountersWrong) };
             if (_findings.Count < MaxKept)
             {
                 _findings.Add(finding);

@@ -11,6 +11,7 @@ internal static class ExceptionErrors
     {
         S3Exception e => e.Error,
         StorageFullException or MetadataFullException => S3Errors.InsufficientStorage,
+        MetadataUnavailableException { IsReadOnly: true } => ReadOnlyMode.Error,
         MetadataBusyException => S3Errors.SlowDown,
         MetadataUnavailableException { OutcomeUnknown: true }
             => S3Errors.ServiceUnavailable.Because("The outcome of this request is unknown: it may have been carried out."),

@@ -39,6 +39,7 @@ namespace BleepStore.Api.Server.Admin;
 [JsonSerializable(typeof(IntegrityRoutes.ScrubView))]
 [JsonSerializable(typeof(MetricsRoutes.MetricsView))]
 [JsonSerializable(typeof(NewCredential))]
+[JsonSerializable(typeof(OwnershipView))]
 [JsonSerializable(typeof(PolicyRoutes.PoliciesView))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]
 [JsonSerializable(typeof(ServerRoutes.ServerStatus))]

@@ -13,7 +13,7 @@ namespace BleepStore.Api.Server.Admin;
 /// routed.
 /// </summary>
 internal sealed partial class AdminPipeline(
-    S3RequestParser parser, AdminAuthenticator authenticator, IEnumerable<IAdminRoutes> routes, ILogger<AdminPipeline> logger)
+    S3RequestParser parser, AdminAuthenticator authenticator, IEnumerable<IAdminRoutes> routes, ReadOnlyMode readOnly, ILogger<AdminPipeline> logger)
 {
     private const int MaxLoggedPath = 256;
 
@@ -74,6 +74,12 @@ internal sealed partial class AdminPipeline(
             {
                 Allow = string.Join(", ", matching.Select(route => route.Method)),
             };
+        }
+
+        // Checks and backups are started with POST but do not change the store.
+        if (readOnly.Rejects(chosen.Method) && chosen.Path is not ("/admin/fsck" or "/admin/scrub" or "/admin/backup"))
+        {
+            return AdminAnswer.Refuse(ReadOnlyMode.Error.Status, ReadOnlyMode.Error.Code, ReadOnlyMode.Error.Message);
         }
 
         RequestTracing.Name($"{chosen.Method} {chosen.Path}");
@@ -176,6 +182,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
         services.AddSingleton<IAdminRoutes, CredentialRoutes>();
         services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
+        services.AddSingleton<IAdminRoutes, StorageRoutes>();
         services.AddSingleton<IAdminRoutes, BackupRoutes>();
         services.AddSingleton<IAdminRoutes, EventRoutes>();
         services.AddSingleton<AdminAccounts>();

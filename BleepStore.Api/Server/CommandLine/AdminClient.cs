@@ -31,9 +31,9 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
     /// <param name="pathAndQuery">Percent-encoded.</param>
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
-    public async IAsyncEnumerable<string> ReadLinesAsync(string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<string> ReadLinesAsync(string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET")
     {
-        using var answer = await OpenAsync("GET", pathAndQuery, body: null, cancellationToken);
+        using var answer = await OpenAsync(method, pathAndQuery, body: null, cancellationToken);
         using var reader = new StreamReader(await answer.Content.ReadAsStreamAsync(cancellationToken));
         while (await reader.ReadLineAsync(cancellationToken) is { } line)
         {

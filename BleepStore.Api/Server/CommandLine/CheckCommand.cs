@@ -18,6 +18,11 @@ internal static class CheckCommand
         using var signals = new StopSignals(cancellationToken);
         var options = CommonOptions.Load(arguments.File, environment, arguments.Flags, errors);
         await using var store = await StoreOpening.OpenForCheckAsync(options, arguments.MayRepair, new HostEnvironmentValues { Variables = environment }, signals.Stop);
+        if (store.Ownership.Mismatch is { } mismatch)
+        {
+            await errors.WriteLineAsync($"bleepstore: warning: {mismatch}");
+        }
+
         var report = new CheckReport(output, errors, arguments.IsJson);
         var time = TimeProvider.System;
         var keys = FindKeys(options, environment, store.Metadata);

@@ -7,7 +7,8 @@ namespace BleepStore.Api.Server.CommandLine;
 internal sealed class CommandBuilder(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
 {
     private readonly CommonOptions _common = new();
-    private readonly Option<string?> _adminUrl = new("--url") { Description = "Admin API URL (default: from the configuration)", HelpName = "URL" };
+
+    public Option<string?> AdminUrl { get; } = new("--url") { Description = "Admin API URL (default: from the configuration)", HelpName = "URL" };
 
     public IReadOnlyDictionary<string, string> Environment => environment;
 
@@ -32,9 +33,9 @@ internal sealed class CommandBuilder(IReadOnlyDictionary<string, string> environ
     /// <summary>Creates a command that calls the admin API of a running server. Adds <c>--url</c>, <c>--config</c> and <c>--data</c>.</summary>
     public Command CreateAdmin(
         string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, AdminClient, CancellationToken, Task<int>> action)
-        => CreateConfigured(name, description, [.. symbols, _adminUrl], async (parsed, options, cancellationToken) =>
+        => CreateConfigured(name, description, [.. symbols, AdminUrl], async (parsed, options, cancellationToken) =>
         {
-            using var client = new AdminClient(options, parsed.GetValue(_adminUrl));
+            using var client = new AdminClient(options, parsed.GetValue(AdminUrl));
             return await action(parsed, client, cancellationToken);
         });
 

@@ -82,6 +82,7 @@ internal static class CommandLineRun
             .. new AdminCommands(cli).All,
             new ClusterCommands(cli).Create(),
             .. new BackupCommands(cli).All,
+            .. new StorageCommands(cli).All,
             new BucketCommands(cli).Create(),
             new HealthCommand(cli).Create(),
             new MetaCommands(cli).Create(),

@@ -15,6 +15,7 @@ internal sealed record ServeArguments(
 internal sealed class ServeOptions
 {
     private readonly CommonOptions _common = new();
+    private readonly Option<bool> _readOnly = new("--read-only") { Description = "Serve an existing store without changing it (server.read_only)" };
 
     private readonly Option<string?> _readyFile = new("--ready-file")
     {
@@ -41,7 +42,7 @@ internal sealed class ServeOptions
     ];
 
     /// <summary>All options, in the order of the help text.</summary>
-    public IEnumerable<Option> All => [.. _common.All, .. _keys.Select(key => key.Option), _readyFile];
+    public IEnumerable<Option> All => [.. _common.All, .. _keys.Select(key => key.Option), _readOnly, _readyFile];
 
     /// <summary>Adds the data directory as a positional argument.</summary>
     public void AddFolderTo(Command command) => _common.AddFolderTo(command);
@@ -55,6 +56,11 @@ internal sealed class ServeOptions
             {
                 flags[path] = new(value, option.Name);
             }
+        }
+
+        if (parsed.GetValue(_readOnly))
+        {
+            flags["server:read_only"] = new("true", _readOnly.Name);
         }
 
         return new ServeArguments(_common.FileOf(parsed), parsed.GetValue(_readyFile), environment, flags);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Backups;
 using BleepStore.Api.Maintenance.Events;
 using BleepStore.Api.Maintenance.Integrity;
@@ -20,6 +21,8 @@ internal sealed record BleepStoreOptions
     public required MetadataOptions Metadata { get; init; }
 
     public required StorageOptions Storage { get; init; }
+
+    public DeletionSettings Deletion { get; init; } = DeletionSettings.Default;
 
     public required EncryptionOptions Encryption { get; init; }
 

@@ -75,6 +75,7 @@ internal static class ConfigurationLoader
             options = options with { Storage = options.Storage with { LocalPackThreshold = 0 } };
         }
 
+        options = options with { Deletion = DeletionOptions.Read(settings, options) };
         settings.RefuseUnknown();
         CrossChecks.Check(options, settings);
         ImmutableArray<string> warnings = [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Notice is { } notice ? [notice] : Array.Empty<string>()];

@@ -49,6 +49,9 @@ internal sealed record ServerOptions
     /// <summary>How long the server keeps accepting requests after it reports not ready.</summary>
     public required TimeSpan DrainDelay { get; init; }
 
+    /// <summary>True to reject writes and run no background work.</summary>
+    public bool IsReadOnly { get; init; }
+
     /// <summary>Buckets to create for the root account at startup if they do not exist.</summary>
     public required ImmutableArray<string> Buckets { get; init; }
 
@@ -74,6 +77,7 @@ internal sealed record ServerOptions
         TlsCertificate = settings.Read("server.tls.cert", null, SettingTypes.OptionalText),
         TlsKey = settings.Read("server.tls.key", null, SettingTypes.OptionalText),
         ShutdownTimeout = settings.Read("server.shutdown_timeout", TimeSpan.FromSeconds(30), SettingTypes.DurationOrSeconds),
+        IsReadOnly = settings.Read("server.read_only", false, SettingTypes.Flag),
         DrainDelay = settings.Read("server.drain_delay", TimeSpan.Zero, SettingTypes.DurationOrSeconds),
         Buckets = settings.ReadList(
             "server.buckets", SettingTypes.TextWhere(BucketName.IsValid, "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots")),

@@ -48,6 +48,9 @@ internal sealed record StorageOptions
 
     public required GcpStorageOptions Gcp { get; init; }
 
+    /// <summary>True if a storage provider holds the blobs.</summary>
+    public bool IsRemote => Backend is StorageBackend.Aws or StorageBackend.Azure or StorageBackend.Gcp;
+
     /// <summary>The local directory that holds object data, or null for other backends.</summary>
     public string? Directory => Backend switch
     {

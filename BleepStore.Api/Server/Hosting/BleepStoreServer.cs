@@ -173,6 +173,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
     private static void AddServices(
         IServiceCollection services, BleepStoreOptions options, HostEnvironmentValues environment, OpenedStore store)
     {
+        var hostServices = services.Count;
         services.AddSingleton<IHostLifetime, NoLifetime>();
         services.AddSingleton(options);
         services.AddSingleton(environment.Time);
@@ -205,6 +206,15 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         services.AddSingleton(() => S3Access.Read(endpointUrl: null, region: null, environment.Variables));
         services.AddSingleton<BackupJobs>();
         services.AddHostedService<BackupSchedule>();
+        if (options.Server.IsReadOnly)
+        {
+            // Every background service registered so far can change the store.
+            foreach (var service in services.Skip(hostServices).Where(service => service.ServiceType == typeof(IHostedService)).ToArray())
+            {
+                services.Remove(service);
+            }
+        }
+
         if (environment.OwnsProcess)
         {
             services.AddHostedService(provider => new IdleMemory(provider.GetRequiredService<TimeProvider>()));
@@ -258,6 +268,11 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             }
         }
 
+        if (_options.Server.IsReadOnly)
+        {
+            Log.ReadOnly(logger);
+        }
+
         if (_store.Storage.IsDurable != _store.Metadata.IsDurable)
         {
             Log.HalfDurable(logger);
@@ -302,6 +317,9 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             LogLevel.Warning,
             "{Path} is on a network file system ({Kind}), where a crash or a second server can corrupt the store. Use a local disk")]
         public static partial void OnNetwork(ILogger logger, string path, string kind);
+
+        [LoggerMessage(1309, LogLevel.Warning, "Running in read-only mode: writes are rejected and background work is disabled")]
+        public static partial void ReadOnly(ILogger logger);
 
         [LoggerMessage(1303, LogLevel.Information, "Stopping: {InFlight} requests are in flight")]
         public static partial void Stopping(ILogger logger, int inFlight);

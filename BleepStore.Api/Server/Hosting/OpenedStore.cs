@@ -1,12 +1,13 @@
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Rules.Content;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Observability.Tracing;
 using BleepStore.Api.Server.RootKeys;
-using BleepStore.Cluster.Blobs;
 using BleepStore.Cluster;
+using BleepStore.Cluster.Blobs;
 using BleepStore.Metadata;
 using BleepStore.Storage;
 
@@ -23,6 +24,8 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     /// <summary>This machine's part in a cluster; null where it serves alone.</summary>
     public ClusterNode? Cluster { get; init; }
 
+    public StorageOwnership Ownership { get; init; } = StorageOwnership.Untracked(Metadata);
+
     public async ValueTask DisposeAsync()
     {
         await Storage.DisposeAsync();
@@ -38,7 +41,7 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
 /// <param name="Metadata">Everything known but the bytes.</param>
 /// <param name="Storage">The bytes.</param>
 /// <param name="Boot">A boot after all others: none runs.</param>
-internal sealed record StoreUnderCheck(IMetadataStore Metadata, IObjectStorage Storage, NodeBoot Boot) : IAsyncDisposable
+internal sealed record StoreUnderCheck(IMetadataStore Metadata, IObjectStorage Storage, NodeBoot Boot, StorageOwnership Ownership) : IAsyncDisposable
 {
     public async ValueTask DisposeAsync()
     {
@@ -62,9 +65,12 @@ internal static class OpenedStoreRegistration
         }
 
         services.AddSingleton(store.Boot);
+        services.AddSingleton(store.Ownership);
+        services.AddSingleton(options.Deletion);
+        services.AddSingleton(new ReadOnlyMode(options.Server.IsReadOnly));
         services.AddSingleton(store.RootKey);
         services.AddSingleton(_ => RootKeyRotation.Of(options, environment, store.Metadata, store.RootKey));
-        services.AddSingleton(new BlobIdSource(store.Boot.Node, store.Boot.Boot));
+        services.AddSingleton(new BlobIdSource(store.Boot.Node, store.Boot.Boot, store.Boot.SequenceBase));
         services.AddSingleton(InlineLimit.Of(options.Storage.UsedInlineThreshold, store.Metadata.MaxInlineBytes));
         services.AddSingleton(environment.CrashPoints);
         services.AddSingleton<ICredentialLookup, StoreCredentialLookup>();

@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Authorization;
+using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.AccessLogs;
 using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Events;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Maintenance.Lifecycle;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Maintenance.Presence;
 using BleepStore.Api.Operations;
 using BleepStore.Api.Operations.Buckets;
@@ -90,11 +92,21 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton<ListingTurns>();
         services.AddSingleton<S3ResponseWriter>();
         services.AddSingleton(provider => new S3Router(S3Operations.All, provider));
+        services.TryAddSingleton(new ReadOnlyMode(IsEnabled: false));
         services.AddSingleton<S3Pipeline>();
+        return services.AddMaintenance(settings);
+    }
 
+    private static IServiceCollection AddMaintenance(this IServiceCollection services, S3Settings settings)
+    {
         // The heartbeat must start first and stop last, because the other services write to the store.
         services.AddSingleton<ServerPresence>();
         services.AddHostedService(provider => provider.GetRequiredService<ServerPresence>());
+        services.TryAddSingleton(provider => StorageOwnership.Untracked(provider.GetRequiredService<IMetadataStore>()));
+        services.AddSingleton<IHealthCondition, OwnershipCondition>();
+        services.AddSingleton<OwnershipRenewal>();
+        services.AddSingleton<IRequestObserver>(provider => provider.GetRequiredService<OwnershipRenewal>());
+        services.AddHostedService(provider => provider.GetRequiredService<OwnershipRenewal>());
         services.TryAddSingleton(DeliverySettings.None);
         services.AddSingleton<DeliveryCounts>();
         services.AddSingleton<LiveEvents>();
@@ -108,6 +120,8 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton<EventIntents>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<WriteQueue>(provider, new WriteQueueSettings(provider.GetRequiredService<DeliverySettings>().Consistency)));
         services.AddHostedService(provider => provider.GetRequiredService<WriteQueue>());
+        services.TryAddSingleton(DeletionSettings.Default);
+        services.AddSingleton<OrphanScanner>();
         services.AddSingleton<BlobSweeper>();
         services.AddSingleton<GarbageCollector>();
         services.AddSingleton(provider => new UploadReaper(

@@ -29,6 +29,9 @@ internal abstract class StoragePlace : IAsyncDisposable
     /// <summary>The highest boot that may have written there.</summary>
     public virtual uint HighestBoot => 0;
 
+    /// <summary>Null for in-memory storage.</summary>
+    public virtual IOwnerFile? OwnerFile => null;
+
     /// <summary>Takes the place that the configuration names.</summary>
     public static async ValueTask<StoragePlace> TakeAsync(StorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
         => options.Backend switch
@@ -136,6 +139,8 @@ internal abstract class StoragePlace : IAsyncDisposable
 
         public override uint HighestBoot => root.HighestBoot;
 
+        public override IOwnerFile OwnerFile => new LocalOwnerFile(root);
+
         public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken)
         {
             root.Claim(storeId, boot);
@@ -176,6 +181,8 @@ internal abstract class StoragePlace : IAsyncDisposable
         public override string? StoreId => storage.StoreId;
 
         public override uint HighestBoot => storage.HighestBoot;
+
+        public override IOwnerFile OwnerFile => storage.OwnerFile;
 
         public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken)
             => storage.ClaimAsync(storeId, boot, cancellationToken);

@@ -1,8 +1,8 @@
-using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.RootKeys;
@@ -22,8 +22,11 @@ namespace BleepStore.Api.Server.Hosting;
 /// </summary>
 internal static class StoreOpening
 {
-    // The number of an embedded node.
-    private const uint Node = 0;
+    /// <summary>The node number in every blob id. Servers are distinguished by their boot numbers.</summary>
+    public const uint Node = 0;
+
+    // Stands in for the boot of a process that writes no blobs.
+    private static readonly NodeBoot NoBoot = new(Node, uint.MaxValue);
 
     /// <summary>The store, ready to serve.</summary>
     /// <exception cref="StartException">It cannot be opened, in one sentence.</exception>
@@ -32,7 +35,9 @@ internal static class StoreOpening
     {
         try
         {
-            return await OpenPartsAsync(options, environment, cancellationToken);
+            return options.Server.IsReadOnly
+                ? await OpenReadOnlyAsync(options, environment, cancellationToken)
+                : await OpenPartsAsync(options, environment, cancellationToken);
         }
         catch (Exception e) when (IsExpected(e))
         {
@@ -46,18 +51,7 @@ internal static class StoreOpening
     public static async Task<StoreUnderCheck> OpenForCheckAsync(
         BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
-        if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
-        {
-            throw new StartException(ExitCodes.Usage, "What is kept in memory is gone with its process: there is no store to check.");
-        }
-
-        string?[] places = [options.Metadata.IsOnDisk ? options.Metadata.Place : null, options.Storage.Directory is null ? null : options.Storage.Place];
-        foreach (var path in places.OfType<string>().Where(path => !Path.Exists(path)))
-        {
-            // Opening for repair would make an empty store there.
-            throw new StartException(ExitCodes.StoreUnavailable, $"There is no store: {Path.GetFullPath(path)} does not exist.");
-        }
-
+        RequireExisting(options);
         try
         {
             return await OpenPartsForCheckAsync(options, mayRepair, environment, cancellationToken);
@@ -71,26 +65,69 @@ internal static class StoreOpening
         }
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The parts belong to the opened store, or are disposed by the catch.")]
+    /// <summary>Makes the metadata of a stopped store the owner of its storage.</summary>
+    /// <exception cref="StartException">The store cannot be opened or claimed.</exception>
+    public static async Task<StorageOwnership> ClaimAsync(
+        BleepStoreOptions options, bool acceptEmptyStorage, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        RequireStandalone(options, "--offline");
+        RequireExisting(options, mayLackStorage: acceptEmptyStorage);
+        try
+        {
+            await using var metadata = await MetadataPlace.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken);
+            await RequireCompleteAsync(metadata, options, cancellationToken);
+            var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = acceptEmptyStorage };
+            await using var place = await pairing.OpenAsync(() => StoragePlace.TakeAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
+            if (place.StoreId is null)
+            {
+                await BeginBootAsync(metadata, place, metadata.StoreId, joins: false, environment.Time, cancellationToken);
+            }
+
+            return await ownership.ClaimAsync(cancellationToken) ? ownership : throw new IOException(ownership.Mismatch);
+        }
+        catch (Exception e) when (IsExpected(e))
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"Failed to claim the storage. {e.Message}", e);
+        }
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
     private static async Task<StoreUnderCheck> OpenPartsForCheckAsync(
         BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var metadata = await MetadataPlace.OpenAsync(options.Metadata, environment, isReadOnly: !mayRepair, cancellationToken);
-        StoragePlace? place = null;
-        IObjectStorage? storage = null;
         try
         {
-            place = await StoragePlace.TakeForCheckAsync(options.Storage, mayRepair, environment, cancellationToken);
-            _ = IdentityOf(metadata, place);
-            var (_, known, rootHighest) = await ReadBootsAsync(metadata, place, cancellationToken);
-            storage = place.Open();
-            await CheckBackendsAsync(metadata, storage, cancellationToken);
-            // As after all boots: whatever there is is over.
-            return new StoreUnderCheck(metadata, storage, new NodeBoot(Node, uint.MaxValue, MaySweep: rootHighest <= known));
+            await RequireCompleteAsync(metadata, options, cancellationToken);
+            var pairing = new StoragePairing(options, metadata, environment) { IsReadOnly = true };
+            await using var place = await pairing.OpenAsync(
+                () => StoragePlace.TakeForCheckAsync(options.Storage, mayRepair, environment, cancellationToken), cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
+            await ownership.VerifyAsync(cancellationToken);
+            return new StoreUnderCheck(metadata, place.Open(), NoBoot, ownership);
         }
         catch
         {
-            await DisposeAsync(place, storage, metadata);
+            await metadata.DisposeAsync();
+            throw;
+        }
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
+    private static async Task<OpenedStore> OpenReadOnlyAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        RequireStandalone(options, "server.read_only");
+        RequireExisting(options);
+        var store = await OpenPartsForCheckAsync(options, mayRepair: false, environment, cancellationToken);
+        try
+        {
+            var rootKey = await OpenRootKeyAsync(options, environment, store.Metadata, cancellationToken);
+            return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey) { Ownership = store.Ownership };
+        }
+        catch
+        {
+            await store.DisposeAsync();
             throw;
         }
     }
@@ -113,12 +150,21 @@ internal static class StoreOpening
                 await takeover.CopyRowsAsync(metadata, options, environment, cancellationToken);
             }
 
-            await MarkedRestorePlace.RequireRestoredAsync(metadata, options.Metadata.Place, cancellationToken);
-            place = await StoragePlace.TakeAsync(options.Storage, environment, cancellationToken);
-            var storeId = IdentityOf(metadata, place);
+            await RequireCompleteAsync(metadata, options, cancellationToken);
+            var canRefill = cluster is { HasPeers: true } && !options.Storage.IsRemote;
+            var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = canRefill, IsTakeover = takeover is not null };
+            place = await pairing.OpenAsync(() => StoragePlace.TakeAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            // In-memory metadata has no lasting identity, so it adopts the storage's.
+            var storeId = metadata.IsDurable ? metadata.StoreId : place.StoreId ?? metadata.StoreId;
             // Durable before the first row that it wraps; nothing may come in its place once there are such rows.
             var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
-            var boot = await BeginBootAsync(metadata, place, storeId, environment.Time, cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
+            if (!await ownership.InitializeAsync(isNewStorage: place.StoreId is null, cancellationToken) && takeover is not null)
+            {
+                throw new StartException(ExitCodes.StoreUnavailable, $"Cannot convert the store to a cluster. Start it as a single node first. {ownership.Mismatch}");
+            }
+
+            var boot = await BeginBootAsync(metadata, place, storeId, joins: metadata.IsShared, environment.Time, cancellationToken);
             storage = place.Open();
             if (cluster is not null && storage is LocalObjectStorage local)
             {
@@ -131,14 +177,14 @@ internal static class StoreOpening
                 storage = await cluster.ReplicateAsync(local, environment.Time, cancellationToken);
             }
 
-            await CheckBackendsAsync(metadata, storage, cancellationToken);
             using (var rotation = RootKeyRotation.Of(options, environment, metadata, rootKey))
             {
                 await rotation.FinishAsync(cancellationToken);
             }
 
             await new StoreSeeding(metadata, rootKey, options, environment.Time).SeedAsync(cancellationToken);
-            return new OpenedStore(metadata, storage, storeId, boot, rootKey) { Cluster = cluster };
+            await RenewOwnershipAsync(ownership, cancellationToken);
+            return new OpenedStore(metadata, storage, storeId, boot, rootKey) { Cluster = cluster, Ownership = ownership };
         }
         catch
         {
@@ -191,15 +237,44 @@ internal static class StoreOpening
         }
     }
 
-    // Metadata in memory has no identity that outlives the process: it takes over that of the root it finds.
-    private static string IdentityOf(IMetadataStore metadata, StoragePlace place)
+    private static async Task RequireCompleteAsync(IMetadataStore metadata, BleepStoreOptions options, CancellationToken cancellationToken)
     {
-        if (place.StoreId is { } present && metadata.IsDurable && present != metadata.StoreId)
+        await MarkedRestorePlace.RequireRestoredAsync(metadata, options.Metadata.Place, cancellationToken);
+    }
+
+    private static void RequireStandalone(BleepStoreOptions options, string feature)
+    {
+        if (options.Cluster is not null)
         {
-            throw new ForeignStoreException(place.Name, present, metadata.StoreId);
+            throw new StartException(ExitCodes.Usage, $"{feature} is not supported on a cluster node.");
+        }
+    }
+
+    // Opening a missing path for writing would create an empty store.
+    private static void RequireExisting(BleepStoreOptions options, bool mayLackStorage = false)
+    {
+        if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
+        {
+            throw new StartException(ExitCodes.Usage, "There is no store to open: data in memory does not outlive its server.");
         }
 
-        return metadata.IsDurable ? metadata.StoreId : place.StoreId ?? metadata.StoreId;
+        string?[] paths = [options.Metadata.IsOnDisk ? options.Metadata.Place : null, options.Storage.IsRemote || mayLackStorage ? null : options.Storage.Place];
+        if (Array.Find(paths, path => path is not null && !Path.Exists(path)) is { } missing)
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"There is no store: {missing} does not exist.");
+        }
+    }
+
+    private static async Task RenewOwnershipAsync(StorageOwnership ownership, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ownership.RenewAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is StorageFullException or MetadataFullException)
+        {
+            // The previous token stays valid, and the server must start so that clients can free space.
+        }
     }
 
     private static async Task<RootKey> OpenRootKeyAsync(
@@ -212,7 +287,7 @@ internal static class StoreOpening
         }
 
         var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
-        var rootKey = RootKeyFile.Open(options.RootKeyPath, fromEnvironment, mayCreate: wrapped.IsEmpty);
+        var rootKey = RootKeyFile.Open(options.RootKeyPath, fromEnvironment, mayCreate: wrapped.IsEmpty && !options.Server.IsReadOnly);
         foreach (var credential in wrapped)
         {
             // The wrong key must be found before anything is wrapped by it.
@@ -223,51 +298,20 @@ internal static class StoreOpening
     }
 
     private static async Task<NodeBoot> BeginBootAsync(
-        IMetadataStore metadata, StoragePlace place, string storeId, TimeProvider time, CancellationToken cancellationToken)
+        IMetadataStore metadata, StoragePlace place, string storeId, bool joins, TimeProvider time, CancellationToken cancellationToken)
     {
-        var (boots, known, rootHighest) = await ReadBootsAsync(metadata, place, cancellationToken);
-        if (rootHighest > known)
-        {
-            // Restored metadata: what it does not name may be all that is left of later objects. Nor may a later start sweep it, to which this
-            // boot's row hides that the metadata once was older.
-            foreach (var row in boots.Where(row => !row.Swept))
-            {
-                await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = Node, Boot = row.Boot }, cancellationToken);
-            }
-        }
-
         var now = time.GetUtcNow();
         var command = new StartBoot
         {
             Time = now,
             Node = Node,
-            RootHighestBoot = rootHighest,
-            Server = metadata.IsShared ? new ServerRecord { Boot = 0, Name = Environment.MachineName, StartedAt = now, Beat = 1 } : null,
+            RootHighestBoot = place.HighestBoot,
+            Server = joins ? new ServerRecord { Boot = 0, Name = Environment.MachineName, StartedAt = now, Beat = 1 } : null,
         };
-        var boot = await metadata.ExecuteAsync(command, cancellationToken);
-        await place.ClaimAsync(storeId, boot, cancellationToken);
-        return new NodeBoot(Node, boot, MaySweep: rootHighest <= known);
-    }
-
-    private static async Task<(ImmutableArray<BootRecord> Boots, uint Known, uint RootHighest)> ReadBootsAsync(
-        IMetadataStore metadata, StoragePlace place, CancellationToken cancellationToken)
-    {
-        var boots = await metadata.ListBootsAsync(Node, cancellationToken);
-        return (boots, boots.Select(row => row.Boot).DefaultIfEmpty().Max(), place.HighestBoot);
-    }
-
-    private static async Task CheckBackendsAsync(IMetadataStore metadata, IObjectStorage storage, CancellationToken cancellationToken)
-    {
-        foreach (var backend in await metadata.ListBackendsAsync(cancellationToken))
-        {
-            if (backend != storage.Name)
-            {
-                throw new StartException(
-                    ExitCodes.StoreUnavailable,
-                    $"The metadata names objects whose bytes are in the storage backend {backend}, but storage.backend is {storage.Name}: "
-                    + "set it back, or name another metadata path for a new store.");
-            }
-        }
+        var boot = NodeBoot.WithRandomBase(Node, await metadata.ExecuteAsync(command, cancellationToken));
+        await boot.SaveAsync(metadata, now, cancellationToken);
+        await place.ClaimAsync(storeId, boot.Boot, cancellationToken);
+        return boot;
     }
 
     private static bool IsExpected(Exception e) => e

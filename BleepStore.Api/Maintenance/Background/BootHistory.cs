@@ -1,0 +1,44 @@
+using System.Globalization;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Background;
+
+/// <summary>A boot that has ended and may have left orphans.</summary>
+/// <param name="QuarantinedAt">When the sweep found its orphans; null if it has not looked yet.</param>
+internal sealed record UnsweptBoot(NodeBoot Boot, DateTimeOffset? QuarantinedAt)
+{
+    public static async ValueTask<UnsweptBoot> ReadAsync(IMetadataStore metadata, uint node, uint boot, CancellationToken cancellationToken) => new(
+        await NodeBoot.ReadAsync(metadata, node, boot, cancellationToken),
+        DateTimeOffset.TryParse(await metadata.FindPropertyAsync(PropertyOf(boot), cancellationToken), CultureInfo.InvariantCulture, out var at) ? at : null);
+
+    public async ValueTask QuarantineAsync(IMetadataStore metadata, DateTimeOffset now, CancellationToken cancellationToken)
+        => await metadata.ExecuteAsync(
+            new UpdateProperty { Time = now, Name = PropertyOf(Boot.Boot), Expected = null, Value = now.ToString("O", CultureInfo.InvariantCulture) },
+            cancellationToken);
+
+    private static string PropertyOf(uint boot) => $"quarantine/{boot}";
+}
+
+/// <summary>A snapshot of which boots are running and which have ended without being swept.</summary>
+internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictionary<uint, UnsweptBoot> Unswept)
+{
+    public static async ValueTask<BootHistory> ReadAsync(IMetadataStore metadata, NodeBoot current, CancellationToken cancellationToken)
+    {
+        // Boots are read first, so a server that joins in between is never considered ended. A removed server cannot commit.
+        var boots = await metadata.ListBootsAsync(current.Node, cancellationToken);
+        var (_, servers) = await metadata.ListServersAsync(cancellationToken);
+        HashSet<uint> running = [current.Boot, .. servers.Select(server => server.Boot)];
+        var unswept = new Dictionary<uint, UnsweptBoot>();
+        foreach (var row in boots.Where(row => !row.Swept && !running.Contains(row.Boot)))
+        {
+            unswept[row.Boot] = await UnsweptBoot.ReadAsync(metadata, row.Node, row.Boot, cancellationToken);
+        }
+
+        return new BootHistory(running, unswept);
+    }
+
+    /// <summary>Returns the ended boot that wrote a blob. Null means that the blob may belong to another copy of the metadata.</summary>
+    public UnsweptBoot? FindWriter(BlobId blob) => Unswept.GetValueOrDefault(blob.Boot) is { } writer && writer.Boot.Wrote(blob) ? writer : null;
+}

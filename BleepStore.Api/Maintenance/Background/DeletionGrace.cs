@@ -1,0 +1,61 @@
+using System.Globalization;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+
+namespace BleepStore.Api.Maintenance.Background;
+
+/// <summary>
+/// Delays garbage collection so that a database recovered to an earlier point still finds its blobs. Garbage rows have a sequence but no time, so
+/// the metadata keeps a few checkpoints that map one to the other. They survive restarts and leader changes. Not thread safe.
+/// </summary>
+internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, TimeProvider time)
+{
+    private const string Property = "garbage/checkpoints";
+    private const int CheckpointsPerPeriod = 12;
+
+    private long? _refreshedAt;
+    private long _limit;
+
+    /// <summary>Returns the highest sequence whose garbage is at least one grace period old.</summary>
+    public async ValueTask<long> GetLimitAsync(CancellationToken cancellationToken)
+    {
+        if (period == TimeSpan.Zero)
+        {
+            return long.MaxValue;
+        }
+
+        if (_refreshedAt is not { } refreshedAt || time.GetElapsedTime(refreshedAt) >= period / CheckpointsPerPeriod)
+        {
+            await RefreshAsync(cancellationToken);
+            _refreshedAt = time.GetTimestamp();
+        }
+
+        return _limit;
+    }
+
+    private async ValueTask RefreshAsync(CancellationToken cancellationToken)
+    {
+        var stored = await metadata.FindPropertyAsync(Property, cancellationToken);
+        var (sequence, now) = (metadata.PublishedSequence, time.GetUtcNow());
+
+        // A checkpoint from the future was written under a wrong clock and would block new ones.
+        var checkpoints = (stored ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Parse).Where(point => point.Ticks <= now.UtcTicks).ToList();
+        var expired = checkpoints.FindLastIndex(point => now.UtcTicks - point.Ticks >= period.Ticks);
+        _limit = expired < 0 ? 0 : checkpoints[expired].Sequence;
+
+        var last = checkpoints.LastOrDefault();
+        if (now.UtcTicks - last.Ticks >= period.Ticks / CheckpointsPerPeriod
+            && !(await metadata.ReadGarbageAsync((last.Sequence, int.MaxValue), sequence, limit: 1, cancellationToken)).IsEmpty)
+        {
+            checkpoints.Add((now.UtcTicks, sequence));
+            var value = string.Join(' ', checkpoints.Skip(expired).Select(point => $"{point.Ticks}:{point.Sequence}"));
+            await metadata.ExecuteAsync(new UpdateProperty { Time = now, Name = Property, Expected = stored, Value = value }, cancellationToken);
+        }
+    }
+
+    private static (long Ticks, long Sequence) Parse(string checkpoint)
+    {
+        var parts = checkpoint.Split(':');
+        return (long.Parse(parts[0], CultureInfo.InvariantCulture), long.Parse(parts[1], CultureInfo.InvariantCulture));
+    }
+}

@@ -1,0 +1,39 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Background;
+
+/// <summary>One run of a server, and the range of blob ids that it writes.</summary>
+/// <remarks>
+/// Boot numbers repeat when a store is rolled back or cloned, so each boot also starts its sequence at a random value. The metadata records that
+/// value, which lets the sweep recognize the blobs that this history wrote.
+/// </remarks>
+/// <param name="SequenceBase">The sequence before the boot's first blob; 0 for boots of releases that did not randomize it.</param>
+internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)
+{
+    private const ulong RangeLength = 1UL << 40;
+    private const ulong LowestRandomBase = 1UL << 48;
+
+    private string Property => $"boot/{Boot}";
+
+    public static NodeBoot WithRandomBase(uint node, uint boot)
+        => new(node, boot, LowestRandomBase + (BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) >> 1));
+
+    public static async ValueTask<NodeBoot> ReadAsync(IMetadataStore metadata, uint node, uint number, CancellationToken cancellationToken)
+    {
+        var boot = new NodeBoot(node, number);
+        return ulong.TryParse(await metadata.FindPropertyAsync(boot.Property, cancellationToken), CultureInfo.InvariantCulture, out var sequenceBase)
+            ? boot with { SequenceBase = sequenceBase }
+            : boot;
+    }
+
+    public async ValueTask SaveAsync(IMetadataStore metadata, DateTimeOffset now, CancellationToken cancellationToken)
+        => await metadata.ExecuteAsync(
+            new UpdateProperty { Time = now, Name = Property, Expected = null, Value = SequenceBase.ToString(CultureInfo.InvariantCulture) },
+            cancellationToken);
+
+    public bool Wrote(BlobId blob) => blob.Node == Node && blob.Boot == Boot && unchecked(blob.Sequence - SequenceBase) < RangeLength;
+}

@@ -1,0 +1,86 @@
+using System.Runtime.CompilerServices;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Background;
+
+/// <summary>A blob that the metadata does not reference and that no running server is about to commit.</summary>
+/// <param name="Writer">The boot of this store that left it behind; null for a foreign blob, which is never deleted automatically.</param>
+internal sealed record Orphan(StoredBlob Blob, UnsweptBoot? Writer);
+
+/// <summary>Finds orphans by comparing a listing of the storage with the metadata, in constant memory.</summary>
+internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage storage, NodeBoot boot, StorageOwnership ownership, TimeProvider time)
+{
+    private const int BatchSize = 256;
+
+    /// <summary>Returns the orphans among the blobs that <paramref name="filter"/> selects, in batches that may be empty.</summary>
+    public async IAsyncEnumerable<List<Orphan>> ScanAsync(Func<BlobId, bool> filter, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var batch = new List<StoredBlob>();
+        await foreach (var blob in storage.ListAsync(cancellationToken))
+        {
+            if (filter(blob.Id))
+            {
+                batch.Add(blob);
+            }
+
+            if (batch.Count == BatchSize)
+            {
+                yield return await ClassifyAsync(batch, cancellationToken);
+                batch.Clear();
+            }
+        }
+
+        yield return await ClassifyAsync(batch, cancellationToken);
+    }
+
+    /// <summary>Rules out a blob that was garbage collected after it was listed. A corrupt blob counts as present.</summary>
+    public static async ValueTask<bool> ExistsAsync(IObjectStorage storage, StoredBlob blob, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var content = await storage.OpenAsync(blob, 0, 0, cancellationToken);
+            return content is not null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return true;
+        }
+    }
+
+    private async ValueTask<List<Orphan>> ClassifyAsync(List<StoredBlob> blobs, CancellationToken cancellationToken)
+    {
+        var orphans = new List<Orphan>();
+        var candidates = await FindUnreferencedAsync(blobs, cancellationToken);
+        if (candidates.Count == 0)
+        {
+            return orphans;
+        }
+
+        // A missing reference is final only after the blob's writer has ended and its queued writes have been applied.
+        var history = await BootHistory.ReadAsync(metadata, boot, cancellationToken);
+        if (!ownership.Settings.IsReadOnly)
+        {
+            await WriteQueue.RunLeftAsync(metadata, time, cancellationToken);
+        }
+
+        foreach (var blob in await FindUnreferencedAsync(candidates.FindAll(blob => !history.Running.Contains(blob.Id.Boot)), cancellationToken))
+        {
+            if (await ExistsAsync(storage, blob, cancellationToken))
+            {
+                orphans.Add(new Orphan(blob, ownership.Mismatch is null ? history.FindWriter(blob.Id) : null));
+            }
+        }
+
+        return orphans;
+    }
+
+    // Shared engines combine concurrent lookups into one round trip.
+    private async ValueTask<List<StoredBlob>> FindUnreferencedAsync(List<StoredBlob> blobs, CancellationToken cancellationToken)
+    {
+        var owners = await Task.WhenAll(blobs.Select(blob => metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken).AsTask()));
+        return [.. blobs.Where((_, index) => owners[index] is null)];
+    }
+}

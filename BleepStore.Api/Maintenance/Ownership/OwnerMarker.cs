@@ -1,0 +1,48 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace BleepStore.Api.Maintenance.Ownership;
+
+/// <summary>One step in the shared history of a database and its storage. The default value stands for storage without an owner file.</summary>
+/// <param name="Generation">Increases with every renewal.</param>
+/// <param name="Nonce">A random value that distinguishes forks of the same generation.</param>
+internal readonly record struct OwnershipToken(long Generation, string? Nonce)
+{
+    public static OwnershipToken Create(long generation) => new(generation, RandomNumberGenerator.GetHexString(16, lowercase: true));
+}
+
+/// <summary>Identifies a database independently of its contents, so that a copy has a different identity.</summary>
+/// <param name="Id">Changes when the database is copied, but not on failover. Null when the storage is local.</param>
+/// <param name="Path">The canonical path of an embedded database; null for an external one.</param>
+internal sealed record DatabaseIdentity(string? Id, string? Path);
+
+/// <summary>The contents of the storage's owner file.</summary>
+/// <param name="Slot">The entry of the <see cref="OwnershipLedger"/> that tracks this storage.</param>
+/// <param name="Storage">Where the storage was located when the file was written.</param>
+internal sealed record OwnerMarker(string Slot, OwnershipToken Token, DatabaseIdentity Database, string Storage)
+{
+    /// <summary>The token assigned to an owner file that cannot be parsed.</summary>
+    public static readonly OwnershipToken Unreadable = new(0, "unreadable");
+
+    /// <summary>Returns null if the file is not a valid owner file.</summary>
+    public static OwnerMarker? TryParse(byte[] content)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(content, OwnershipJson.Default.OwnerMarker);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, OwnershipJson.Default.OwnerMarker);
+}
+
+/// <summary>The stored JSON format of the owner file and the ledger.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(OwnerMarker))]
+[JsonSerializable(typeof(Dictionary<string, LedgerSlot>), TypeInfoPropertyName = "Ledger")]
+internal sealed partial class OwnershipJson : JsonSerializerContext;

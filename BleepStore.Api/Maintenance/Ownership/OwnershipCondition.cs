@@ -1,0 +1,12 @@
+namespace BleepStore.Api.Maintenance.Ownership;
+
+/// <summary>Reports an ownership mismatch in <c>/health</c>. The cause can contain paths, so only the log and the admin API show it.</summary>
+internal sealed class OwnershipCondition(StorageOwnership ownership) : IHealthCondition
+{
+    public string Name => "storage_ownership";
+
+    public string? FindProblem() => ownership.Mismatch is null
+        ? null
+        : "The metadata does not match the storage, so nothing is deleted from storage. "
+            + "Run 'bleepstore storage status' for the cause and 'bleepstore storage claim' to confirm ownership.";
+}

@@ -1,0 +1,49 @@
+using System.Text.Json;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+
+namespace BleepStore.Api.Maintenance.Ownership;
+
+/// <summary>What the metadata expects to find in one owner file.</summary>
+/// <param name="Tokens">The accepted tokens, oldest first.</param>
+/// <param name="Conflict">An unknown token that a cluster node found on its disk. It suspends deletion on every node.</param>
+internal sealed record LedgerSlot(OwnershipToken[] Tokens, OwnershipToken? Conflict = null);
+
+/// <summary>The metadata's side of storage ownership: one slot for shared storage, or one per node in a cluster with local disks.</summary>
+internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time)
+{
+    public const string Property = "ownership";
+
+    public async ValueTask<Dictionary<string, LedgerSlot>> ReadAsync(CancellationToken cancellationToken)
+        => Parse(await metadata.FindPropertyAsync(Property, cancellationToken));
+
+    /// <summary>Applies a change atomically. It runs again if another server updated the ledger first.</summary>
+    public async ValueTask UpdateAsync(Action<Dictionary<string, LedgerSlot>> change, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var stored = await metadata.FindPropertyAsync(Property, cancellationToken);
+            var slots = Parse(stored);
+            change(slots);
+            var value = JsonSerializer.Serialize(slots, OwnershipJson.Default.Ledger);
+            var update = new UpdateProperty { Time = time.GetUtcNow(), Name = Property, Expected = stored, Value = value };
+            if (value == stored || await metadata.ExecuteAsync(update, cancellationToken))
+            {
+                return;
+            }
+        }
+    }
+
+    private static Dictionary<string, LedgerSlot> Parse(string? stored)
+    {
+        try
+        {
+            return stored is null ? [] : JsonSerializer.Deserialize(stored, OwnershipJson.Default.Ledger) ?? [];
+        }
+        catch (JsonException)
+        {
+            // An empty ledger matches no owner file, so deletion stops until an operator claims the storage.
+            return [];
+        }
+    }
+}

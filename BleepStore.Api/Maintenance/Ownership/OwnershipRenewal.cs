@@ -1,0 +1,129 @@
+using BleepStore.Api.Pipeline;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Ownership;
+
+/// <summary>Advances the ownership token after writes and at shutdown, and logs when ownership is lost or regained.</summary>
+internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobIdSource ids, TimeProvider time, ILogger<OwnershipRenewal> logger)
+    : BackgroundService, IRequestObserver
+{
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
+
+    // Providers charge per request and limit the write rate of one object. In a cluster, every renewal is two Raft commits.
+    private static readonly TimeSpan SharedInterval = TimeSpan.FromSeconds(5);
+
+    // Limits how long a physical copy of an idle database is indistinguishable from the original.
+    private static readonly TimeSpan IdleRemoteInterval = TimeSpan.FromMinutes(5);
+
+    private volatile bool _hasWrites;
+    private ulong _lastBlob = ids.LastSequence;
+    private string? _logged;
+    private bool _isFailing;
+
+    private bool HasChanges => _hasWrites || ids.LastSequence != _lastBlob;
+
+    public void Completed(in RequestSummary summary)
+    {
+        if (!_hasWrites && summary.Status < 300 && summary.Method is "PUT" or "POST" or "DELETE")
+        {
+            _hasWrites = true;
+        }
+    }
+
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        LogChange();
+        return base.StartAsync(cancellationToken);
+    }
+
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken);
+        if (HasChanges || ownership.Settings.ReplicaOf is null)
+        {
+            using var timeout = new CancellationTokenSource(ShutdownTimeout);
+            await RunAsync(renew: true, timeout.Token);
+        }
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        var interval = ownership.Settings is { IsRemote: false, ReplicaOf: null } ? TimeSpan.Zero : SharedInterval;
+        var (renewedAt, checkedAt) = (time.GetTimestamp(), time.GetTimestamp());
+        while (ownership.IsTracked && !stoppingToken.IsCancellationRequested)
+        {
+            await Task.Delay(Tick, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var age = time.GetElapsedTime(renewedAt);
+            var renew = HasChanges ? age >= interval : ownership.Settings.IsRemote && age >= IdleRemoteInterval;
+            if (renew || time.GetElapsedTime(checkedAt) >= CheckInterval)
+            {
+                await RunAsync(renew, stoppingToken);
+                checkedAt = time.GetTimestamp();
+                renewedAt = renew ? checkedAt : renewedAt;
+            }
+
+            LogChange();
+        }
+    }
+
+    private async Task RunAsync(bool renew, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (renew)
+            {
+                (_hasWrites, _lastBlob) = (false, ids.LastSequence);
+            }
+
+            await (renew ? ownership.RenewAsync(cancellationToken) : ownership.VerifyAsync(cancellationToken));
+            _isFailing = false;
+        }
+        catch (Exception e)
+        {
+            // Deletion verifies ownership by itself, so a failure here must not stop the server.
+            if (renew)
+            {
+                _hasWrites = true;
+            }
+
+            if (!_isFailing && !cancellationToken.IsCancellationRequested)
+            {
+                _isFailing = true;
+                Log.Failed(logger, e.Message);
+            }
+        }
+    }
+
+    private void LogChange()
+    {
+        var mismatch = ownership.Mismatch;
+        if (mismatch == _logged)
+        {
+            return;
+        }
+
+        _logged = mismatch;
+        if (mismatch is null)
+        {
+            Log.Confirmed(logger);
+        }
+        else
+        {
+            Log.Mismatch(logger, mismatch);
+        }
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(1212, LogLevel.Warning, "Storage ownership mismatch: {Reason}")]
+        public static partial void Mismatch(ILogger logger, string reason);
+
+        [LoggerMessage(1214, LogLevel.Information, "Storage ownership confirmed; deletion has resumed")]
+        public static partial void Confirmed(ILogger logger);
+
+        [LoggerMessage(1215, LogLevel.Warning, "Failed to check or renew storage ownership; retrying: {Reason}")]
+        public static partial void Failed(ILogger logger, string reason);
+    }
+}

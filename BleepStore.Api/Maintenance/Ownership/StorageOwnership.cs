@@ -1,0 +1,180 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Ownership;
+
+/// <summary>
+/// Proves that the metadata is the current owner of the storage, which is the precondition for deleting blobs (ADR 24). Thread safe.
+/// </summary>
+/// <param name="file">The owner file; null if the metadata or the storage does not outlive the process.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
+internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file, OwnershipSettings settings, TimeProvider time)
+{
+    private const string SharedSlot = "storage";
+    private const int TokenHistory = 32;
+
+    private const string Remedy = "Nothing is deleted from storage. Reconnect the matching metadata and storage, "
+        + "or run 'bleepstore storage claim' if this metadata is the one to keep.";
+
+    private readonly OwnershipLedger _ledger = new(metadata, time);
+    private readonly SemaphoreSlim _gate = new(1);
+    private volatile string? _mismatch;
+
+    public OwnershipSettings Settings => settings;
+
+    public bool IsTracked => file is not null;
+
+    /// <summary>The cause and remedy if the last check failed; otherwise null.</summary>
+    public string? Mismatch => _mismatch is { } cause ? $"{cause} {Remedy}" : null;
+
+    /// <summary>For in-memory stores, which cannot be stale or copied.</summary>
+    public static StorageOwnership Untracked(IMetadataStore metadata)
+        => new(metadata, file: null, new OwnershipSettings(new DatabaseIdentity(Id: null, Path: null), "memory"), TimeProvider.System);
+
+    /// <summary>Records the initial state of a pairing. Call it before starting a boot, which erases the evidence that this depends on.</summary>
+    /// <param name="isNewStorage">True if the storage is empty and this store may initialize it.</param>
+    public ValueTask<bool> InitializeAsync(bool isNewStorage, CancellationToken cancellationToken) => ExclusivelyAsync(
+        async () =>
+        {
+            var marker = await ReadMarkerAsync(cancellationToken);
+            if (marker.Token == default)
+            {
+                await _ledger.UpdateAsync(
+                    slots => slots[marker.Slot] = isNewStorage
+                        ? new LedgerSlot([.. TokensOf(slots, marker).Prepend(marker.Token).Distinct()])
+                        : slots.GetValueOrDefault(marker.Slot) ?? new LedgerSlot(TokensOf(slots, marker)),
+                    cancellationToken);
+            }
+
+            return await CheckAsync(cancellationToken) is not null;
+        },
+        cancellationToken);
+
+    /// <summary>Reads the owner file and the ledger, and returns true if blobs may be deleted now.</summary>
+    public ValueTask<bool> VerifyAsync(CancellationToken cancellationToken)
+        => ExclusivelyAsync(async () => await CheckAsync(cancellationToken) is not null, cancellationToken);
+
+    /// <summary>Advances the token, which makes every existing copy of the metadata stale. Returns false, without doing so, on a mismatch.</summary>
+    public ValueTask<bool> RenewAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
+        async () => await CheckAsync(cancellationToken) is { } marker && await AdvanceAsync(marker, cancellationToken), cancellationToken);
+
+    /// <summary>Makes this metadata the owner on an operator's request. Returns false if another database took over in the meantime.</summary>
+    public ValueTask<bool> ClaimAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
+        async () =>
+        {
+            if (await CheckAsync(cancellationToken) is not null)
+            {
+                return true;
+            }
+
+            // The other history may have continued any known boot, so their unreferenced blobs must never be swept.
+            foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
+            {
+                await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);
+            }
+
+            var marker = await ReadMarkerAsync(cancellationToken);
+            await _ledger.UpdateAsync(
+                slots =>
+                {
+                    foreach (var (name, slot) in slots.ToArray())
+                    {
+                        slots[name] = slot.Conflict is { } found ? new LedgerSlot([found]) : slot;
+                    }
+
+                    slots[marker.Slot] = new LedgerSlot([marker.Token]);
+                },
+                cancellationToken);
+            await AdvanceAsync(marker, cancellationToken);
+            return await CheckAsync(cancellationToken) is not null;
+        },
+        cancellationToken);
+
+    /// <summary>Updates <see cref="Mismatch"/>, and returns the marker if there is none.</summary>
+    private async ValueTask<OwnerMarker?> CheckAsync(CancellationToken cancellationToken)
+    {
+        // Tokens reach the ledger first, so reading in the opposite order never sees a token that is missing only because it is new.
+        var marker = await ReadMarkerAsync(cancellationToken);
+        var slots = await _ledger.ReadAsync(cancellationToken);
+        var mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));
+        if (mismatch is not null && await ReadMarkerAsync(cancellationToken) is var latest && latest != marker)
+        {
+            // Another server may have retired the token between the two reads.
+            (marker, slots) = (latest, await _ledger.ReadAsync(cancellationToken));
+            mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));
+        }
+
+        _mismatch = mismatch ?? slots
+            .Where(slot => slot.Key != marker.Slot && slot.Value.Conflict is not null)
+            .Select(slot => $"The metadata is older than the storage of another cluster node ({slot.Key}).")
+            .FirstOrDefault();
+        if (settings is { ReplicaOf: not null, IsReadOnly: false } && slots.GetValueOrDefault(marker.Slot)?.Conflict != ConflictIn(slots))
+        {
+            await _ledger.UpdateAsync(current => current[marker.Slot] = new LedgerSlot(TokensOf(current, marker), ConflictIn(current)), cancellationToken);
+        }
+
+        return _mismatch is null ? marker : null;
+
+        OwnershipToken? ConflictIn(Dictionary<string, LedgerSlot> ledger) => settings.Accepts(marker.Token, TokensOf(ledger, marker)) ? null : marker.Token;
+    }
+
+    // The ledger accepts both tokens while the owner file is replaced, so a crash at any point is not a mismatch.
+    private async ValueTask<bool> AdvanceAsync(OwnerMarker marker, CancellationToken cancellationToken)
+    {
+        OwnershipToken next = default;
+        await _ledger.UpdateAsync(
+            slots =>
+            {
+                // The database may have been rolled back since it was checked.
+                var tokens = TokensOf(slots, marker);
+                next = settings.Accepts(marker.Token, tokens) ? OwnershipToken.Create(tokens[^1].Generation + 1) : default;
+                if (next != default)
+                {
+                    var kept = tokens.Where((token, index) => token == marker.Token || index >= tokens.Length - TokenHistory);
+                    slots[marker.Slot] = new LedgerSlot([.. kept, next]);
+                }
+            },
+            cancellationToken);
+        if (next == default)
+        {
+            return false;
+        }
+
+        await file!.WriteAsync(new OwnerMarker(marker.Slot, next, settings.Database, settings.Storage).ToBytes(), cancellationToken);
+        await _ledger.UpdateAsync(
+            slots => slots[marker.Slot] = new LedgerSlot([.. TokensOf(slots, marker).Where(token => settings.IsRemote ? token.Generation > 0 : token == next)]),
+            cancellationToken);
+        return true;
+    }
+
+    private OwnershipToken[] TokensOf(Dictionary<string, LedgerSlot> slots, OwnerMarker marker)
+        => slots.GetValueOrDefault(marker.Slot)?.Tokens ?? (settings.HasUnknownBoots ? [] : [default]);
+
+    private async ValueTask<OwnerMarker> ReadMarkerAsync(CancellationToken cancellationToken)
+    {
+        var absent = new OwnerMarker(settings.ReplicaOf is { } node ? $"node {node}" : SharedSlot, Token: default, settings.Database, settings.Storage);
+        return await file!.ReadAsync(cancellationToken) is not { } content
+            ? absent
+            : OwnerMarker.TryParse(content) ?? absent with { Token = OwnerMarker.Unreadable };
+    }
+
+    private async ValueTask<bool> ExclusivelyAsync(Func<ValueTask<bool>> operation, CancellationToken cancellationToken)
+    {
+        if (file is null)
+        {
+            return true;
+        }
+
+        await _gate.WaitAsync(cancellationToken);
+        try
+        {
+            return await operation();
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+}

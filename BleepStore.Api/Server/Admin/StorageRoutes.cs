@@ -1,0 +1,95 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Server.Admin;
+
+/// <summary>Storage ownership (<c>/admin/storage</c>) and orphaned blobs (<c>/admin/orphans</c>).</summary>
+internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("GET", "/admin/storage", ShowAsync),
+        new("POST", "/admin/storage/claim", ClaimAsync),
+        new("GET", "/admin/orphans", (_, _) => ValueTask.FromResult(AdminAnswer.Lines(token => ScanAsync(includeForeign: true, delete: false, token)))),
+        new("DELETE", "/admin/orphans", PurgeAsync),
+    ];
+
+    private static bool ParseFlag(AdminRequest request, string name) => request.Query(name) switch
+    {
+        null or "false" => false,
+        "true" => true,
+        _ => throw new AdminException(AdminAnswer.BadRequest($"{name} must be true or false.")),
+    };
+
+    private async ValueTask<AdminAnswer> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        await ownership.VerifyAsync(cancellationToken);
+        return AdminAnswer.Ok(OwnershipView.Of(options, ownership));
+    }
+
+    private async ValueTask<AdminAnswer> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
+        => await ownership.ClaimAsync(cancellationToken)
+            ? AdminAnswer.Ok(OwnershipView.Of(options, ownership))
+            : AdminAnswer.Conflict($"Failed to claim the storage. {ownership.Mismatch}");
+
+    private async ValueTask<AdminAnswer> PurgeAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var (includeForeign, isDryRun) = (ParseFlag(request, "include_foreign"), ParseFlag(request, "dry_run"));
+        return !ownership.IsTracked ? AdminAnswer.Conflict("Cannot purge orphans: an in-memory store cannot prove that it owns the storage.")
+            : !await ownership.VerifyAsync(cancellationToken) ? AdminAnswer.Conflict($"Cannot purge orphans. {ownership.Mismatch}")
+            : AdminAnswer.Lines(token => ScanAsync(includeForeign, delete: !isDryRun, token));
+    }
+
+    // The summary comes last, so a response without it was interrupted.
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ScanAsync(bool includeForeign, bool delete, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (count, bytes, skipped) = (0L, 0L, 0L);
+        await foreach (var orphans in scanner.ScanAsync(static _ => true, cancellationToken))
+        {
+            skipped += orphans.RemoveAll(orphan => orphan.Writer is null && !includeForeign);
+            if (delete && orphans.Count > 0 && !await ownership.VerifyAsync(cancellationToken))
+            {
+                yield break;
+            }
+
+            foreach (var (blob, writer) in orphans)
+            {
+                if (delete)
+                {
+                    await storage.DeleteAsync(blob, cancellationToken);
+                }
+
+                (count, bytes) = (count + 1, bytes + blob.Length);
+                var state = delete ? "deleted" : writer is null ? "foreign" : "quarantined";
+                var expires = delete ? null : writer?.QuarantinedAt + options.Deletion.Quarantine;
+                yield return JsonSerializer.SerializeToUtf8Bytes(new OrphanLine("orphan", blob.Id.ToString(), blob.Length, state, expires), OrphanJson.Default.OrphanLine);
+            }
+        }
+
+        yield return JsonSerializer.SerializeToUtf8Bytes(new OrphanSummary("summary", count, bytes, delete ? count : 0, skipped), OrphanJson.Default.OrphanSummary);
+    }
+}
+
+/// <summary>The response of <c>/admin/storage</c>.</summary>
+internal sealed record OwnershipView(string Metadata, string Storage, bool Owned, string? Mismatch)
+{
+    public static OwnershipView Of(BleepStoreOptions options, StorageOwnership ownership)
+        => new(options.Metadata.Place, options.Storage.Place, ownership.Mismatch is null, ownership.Mismatch);
+}
+
+/// <summary>One blob in an <c>/admin/orphans</c> response.</summary>
+internal sealed record OrphanLine(string Type, string Blob, long Bytes, string State, DateTimeOffset? DeleteAfter);
+
+/// <summary>The last line of an <c>/admin/orphans</c> response.</summary>
+internal sealed record OrphanSummary(string Type, long Orphans, long Bytes, long Deleted, long ForeignSkipped);
+
+/// <summary>Serializes each <c>/admin/orphans</c> document on a single line.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(OrphanLine))]
+[JsonSerializable(typeof(OrphanSummary))]
+internal sealed partial class OrphanJson : JsonSerializerContext;

@@ -1,0 +1,73 @@
+using System.CommandLine;
+using System.Text.Json;
+using BleepStore.Api.Server.Admin;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Hosting;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>The <c>storage</c> and <c>orphans</c> command groups.</summary>
+internal sealed class StorageCommands(CommandBuilder cli)
+{
+    private readonly Option<bool> _offline = new("--offline") { Description = "Open the store directly; the server must be stopped" };
+    private readonly Option<bool> _force = new("--force") { Description = "With --offline, accept storage that has no store.json; missing objects stay unreadable" };
+    private readonly Option<bool> _foreign = new("--include-foreign") { Description = "Also delete blobs that another copy of the metadata may reference" };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "List the blobs without deleting them" };
+
+    public IEnumerable<Command> All =>
+    [
+        new Command("storage", "Check or confirm that the metadata owns the storage.")
+        {
+            cli.CreateAdmin("status", "Show whether a running server's metadata matches its storage.", [], async (_, client, token)
+                => await cli.PrintAsync(await client.SendAsync("GET", "/admin/storage", body: null, token))),
+            cli.CreateConfigured("claim", "Make this metadata the owner of the storage and resume deletion.", [_offline, _force, cli.AdminUrl], ClaimAsync),
+        },
+        new Command("orphans", "Manage blobs that the metadata does not reference.")
+        {
+            cli.CreateAdmin("list", "List a running server's orphans as JSON lines.", [], (_, client, token) => PrintOrphansAsync(client, "GET", "", token)),
+            cli.CreateAdmin("purge", "Permanently delete quarantined orphans now.", [_foreign, _dryRun], (parsed, client, token)
+                => PrintOrphansAsync(client, "DELETE", $"?dry_run={Flag(parsed, _dryRun)}&include_foreign={Flag(parsed, _foreign)}", token)),
+        },
+    ];
+
+    private static string Flag(ParseResult parsed, Option<bool> option) => parsed.GetValue(option) ? "true" : "false";
+
+    private async Task<int> ClaimAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
+    {
+        var url = parsed.GetValue(cli.AdminUrl);
+        if (parsed.GetValue(_offline) ? url is not null : parsed.GetValue(_force))
+        {
+            throw new ConfigurationException("--force requires --offline, and --offline cannot be combined with --url.");
+        }
+
+        if (!parsed.GetValue(_offline))
+        {
+            using var client = new AdminClient(options, url);
+            return await cli.PrintAsync(await client.SendAsync("POST", "/admin/storage/claim", body: null, cancellationToken));
+        }
+
+        var environment = new HostEnvironmentValues { Variables = cli.Environment };
+        var ownership = await StoreOpening.ClaimAsync(options, acceptEmptyStorage: parsed.GetValue(_force), environment, cancellationToken);
+        return await cli.PrintAsync(JsonSerializer.Serialize(OwnershipView.Of(options, ownership), AdminAnswer.Json.GetTypeInfo(typeof(OwnershipView))));
+    }
+
+    private async Task<int> PrintOrphansAsync(AdminClient client, string method, string query, CancellationToken cancellationToken)
+    {
+        const string Interrupted = "The orphan scan was interrupted. Check the server log and run the command again.";
+        var isComplete = false;
+        try
+        {
+            await foreach (var line in client.ReadLinesAsync("/admin/orphans" + query, cancellationToken, method))
+            {
+                await cli.Output.WriteLineAsync(line);
+                isComplete = line.StartsWith("""{"type":"summary",""", StringComparison.Ordinal);
+            }
+        }
+        catch (IOException e)
+        {
+            throw new StartException(ExitCodes.Failure, Interrupted, e);
+        }
+
+        return isComplete ? ExitCodes.Success : throw new StartException(ExitCodes.Failure, Interrupted);
+    }
+}

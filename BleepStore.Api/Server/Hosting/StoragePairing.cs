@@ -1,0 +1,106 @@
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Files;
+using BleepStore.Metadata.Shared;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>Checks that the configured storage belongs to the opened metadata.</summary>
+internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore metadata, HostEnvironmentValues environment)
+{
+    private const string InstanceFile = "instance.id";
+
+    /// <summary>True if empty storage is acceptable even though the metadata references blobs.</summary>
+    public bool AcceptsEmptyStorage { get; init; }
+
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>True while an embedded store is being converted to a cluster.</summary>
+    public bool IsTakeover { get; init; }
+
+    /// <summary>Opens the storage with <paramref name="open"/> and rejects it if it is empty or another store's.</summary>
+    public async Task<StoragePlace> OpenAsync(Func<ValueTask<StoragePlace>> open, CancellationToken cancellationToken)
+    {
+        var storage = options.Storage;
+        var backends = await metadata.ListBackendsAsync(cancellationToken);
+        var configured = storage.Backend.ToString().ToLowerInvariant();
+        if (backends.FirstOrDefault(backend => backend != configured) is { } other)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The metadata references objects in the storage backend {other}, but storage.backend is {configured}. "
+                + "Restore the setting, or use another metadata path for a new store.");
+        }
+
+        // Local storage is checked before it is opened, because opening would create files in the mount point of an unmounted disk.
+        var mustExist = !backends.IsEmpty && !AcceptsEmptyStorage && storage.Backend != StorageBackend.Memory;
+        if (mustExist && !storage.IsRemote && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
+        {
+            throw EmptyStorage();
+        }
+
+        var place = await open();
+        Exception? error = place.StoreId is not { } present ? (mustExist ? EmptyStorage() : null)
+            : metadata.IsDurable && present != metadata.StoreId ? new ForeignStoreException(place.Name, present, metadata.StoreId)
+            : null;
+        if (error is not null)
+        {
+            await place.DisposeAsync();
+            throw error;
+        }
+
+        return place;
+    }
+
+    /// <summary>Call before starting a boot.</summary>
+    public async Task<StorageOwnership> CreateOwnershipAsync(StoragePlace place, CancellationToken cancellationToken)
+    {
+        var boots = await metadata.ListBootsAsync(StoreOpening.Node, cancellationToken);
+        var isRemote = options.Storage.IsRemote;
+        var storage = options.Storage.Directory is null ? options.Storage.Place : CanonicalPath.Of(options.Storage.Place);
+        var settings = new OwnershipSettings(await IdentifyAsync(options.Metadata, cancellationToken), storage)
+        {
+            IsRemote = isRemote,
+            IsReadOnly = IsReadOnly,
+            ReplicaOf = isRemote ? null : options.Cluster?.Self.Id,
+            Predecessor = IsTakeover ? await IdentifyAsync(options.Metadata with { Engine = MetadataEngine.Sqlite }, cancellationToken) : null,
+            HasUnknownBoots = place.HighestBoot > boots.Select(row => row.Boot).DefaultIfEmpty().Max(),
+        };
+        return new StorageOwnership(metadata, metadata.IsDurable ? place.OwnerFile : null, settings, environment.Time);
+    }
+
+    private StartException EmptyStorage() => new(
+        ExitCodes.StoreUnavailable,
+        $"The metadata references stored objects, but {options.Storage.Place} has no readable store.json. "
+        + "Check that the disk is mounted and that the storage settings and permissions are correct. "
+        + "If the storage is permanently lost, restore a backup, or run 'bleepstore storage claim --offline --force' to continue without it.");
+
+    private async Task<DatabaseIdentity> IdentifyAsync(MetadataOptions database, CancellationToken cancellationToken) => new(
+        !options.Storage.IsRemote ? null
+            : database.Directory is { } directory ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Place)}"
+            : metadata is SharedMetadataStore shared ? await shared.ReadIdentityAsync(cancellationToken)
+            : null,
+        database.IsOnDisk ? CanonicalPath.Of(database.Place) : null);
+
+    // The id is stored next to the database: it moves with the data directory, but a copy of the database does not have it.
+    private string GetInstanceId(string directory)
+    {
+        var path = Path.Join(directory, InstanceFile);
+        var id = File.Exists(path) ? File.ReadAllText(path).Trim() : "";
+        if (id.Length == 0 && !IsReadOnly)
+        {
+            id = RandomNumberGenerator.GetHexString(32, lowercase: true);
+            using var file = File.OpenHandle(path, FileMode.Create, FileAccess.Write);
+            RandomAccess.Write(file, Encoding.ASCII.GetBytes(id + "\n"), fileOffset: 0);
+            FileCalls.SyncFile(file, path);
+            FileCalls.SyncDirectory(directory);
+        }
+
+        return id;
+    }
+}

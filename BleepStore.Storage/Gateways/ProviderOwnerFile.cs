@@ -1,0 +1,32 @@
+namespace BleepStore.Storage.Gateways;
+
+/// <summary>The owner file at a storage provider.</summary>
+internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderCalls calls, bool isVersioned) : IOwnerFile
+{
+    private string _lastVersion = "";
+
+    public async ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken)
+        => await calls.ReadSmallObjectAsync(IOwnerFile.Name, IOwnerFile.MaximumBytes, cancellationToken);
+
+    public async ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken)
+    {
+        using var part = Part.Of(content);
+        var target = new NewObject(IOwnerFile.Name, MustBeNew: false);
+        var previous = _lastVersion;
+        _lastVersion = await calls.RunAsync(token => provider.PutAsync(target, part, token), cancellationToken, part);
+        if (!isVersioned || previous.Length == 0 || previous == _lastVersion)
+        {
+            return;
+        }
+
+        try
+        {
+            // A versioned bucket would otherwise keep one version per write.
+            await calls.RunAsync(token => provider.DeleteAsync(new ObjectName(IOwnerFile.Name, previous), token), cancellationToken, attempts: 1);
+        }
+        catch (IOException)
+        {
+            // The write succeeded, and a leftover version is harmless.
+        }
+    }
+}

@@ -1,0 +1,15 @@
+namespace BleepStore.Storage;
+
+/// <summary>The small file next to the blobs that records which metadata database owns them. Callers serialize writes.</summary>
+internal interface IOwnerFile
+{
+    const string Name = "owner.json";
+
+    const int MaximumBytes = 16 * 1024;
+
+    /// <summary>Reads the file from the storage backend, never from a cache. Returns null if it does not exist.</summary>
+    ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken);
+
+    /// <summary>Replaces the file atomically and durably.</summary>
+    ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken);
+}
