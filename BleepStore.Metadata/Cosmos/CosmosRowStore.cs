@@ -10,13 +10,12 @@ using Microsoft.Azure.Cosmos;
 namespace BleepStore.Metadata.Cosmos;
 
 /// <summary>
-/// Rows as items of one logical partition of Cosmos DB, since that is how far its transactions reach. An item is named by the hash of its row's key; the key is
-/// a field in hex, which sorts as its bytes do. What is removed becomes an item that Cosmos DB takes away by itself: a transaction would fail at the removal of
-/// what is not there.
+/// Stores rows in a single Cosmos DB logical partition, because transactions cannot span partitions. The item id is a hash of the row key; the key
+/// itself is stored in hex to preserve byte order. Deletes write a tombstone with a TTL, because deleting a missing item would fail the transaction.
 /// </summary>
 internal sealed class CosmosRowStore : IRowStore
 {
-    // See the Azure page "Service quotas": 100 operations and 2 MB a transactional batch, 2 MB an item.
+    // Azure service quotas: 100 operations and 2 MB per transactional batch, and 2 MB per item.
     private const int MostOperations = 100;
     private const string HeadId = "head";
     private const string PartitionValue = "rows";
@@ -33,16 +32,16 @@ internal sealed class CosmosRowStore : IRowStore
     /// <inheritdoc/>
     public string Name => "cosmos";
 
-    // One operation is the head's, one of the note for who copies the rows.
+    // Reserve one operation for the head and one for the change log used by snapshots.
 
     /// <inheritdoc/>
     public RowLimits Limits { get; } = new(RowsPerCommit: MostOperations - 2, BytesPerCommit: 1_000_000, BytesPerRow: 1_000_000, InlineBytes: 0);
 
-    /// <summary>Connects, and makes database and container where they are missing.</summary>
-    /// <exception cref="MetadataUnavailableException">The account answers reads with old data.</exception>
+    /// <summary>Connects and creates the database and container if needed.</summary>
+    /// <exception cref="MetadataUnavailableException">The account does not use strong consistency.</exception>
     public static async ValueTask<CosmosRowStore> OpenAsync(CosmosOptions options, CancellationToken cancellationToken)
     {
-        // Else the SDK asks the metadata service of a cloud machine where it runs.
+        // Prevent the SDK from querying the cloud instance metadata service.
         Environment.SetEnvironmentVariable("COSMOS_DISABLE_IMDS_ACCESS", "true");
         var isEmulator = options.ConnectionString.Contains("AccountEndpoint=http://", StringComparison.OrdinalIgnoreCase);
         var store = new CosmosRowStore(new CosmosClient(options.ConnectionString, new CosmosClientOptions
@@ -79,7 +78,7 @@ internal sealed class CosmosRowStore : IRowStore
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
     {
-        // A read by id is the cheapest that there is; a query costs more than several.
+        // Several point reads cost less than one query.
         var rows = new FoundRow[keys.Count];
         await Parallel.ForAsync(0, keys.Count, new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = cancellationToken }, async (index, token) =>
             rows[index] = await FindAsync(IdOf(keys[index]), token) is { Key: not null } item ? new FoundRow(item.Value) : default);
@@ -167,7 +166,7 @@ internal sealed class CosmosRowStore : IRowStore
 
     private static async ValueTask<T> AskAsync<T>(Func<CancellationToken, Task<T>> ask, bool isCommit, CancellationToken cancellationToken)
     {
-        // The SDK goes on by itself for minutes where nobody answers.
+        // Without a timeout, the SDK retries an unresponsive endpoint for minutes.
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(RequestTimeout);
         try
@@ -202,20 +201,20 @@ internal sealed class CosmosRowStore : IRowStore
         if (account.Consistency.DefaultConsistencyLevel != ConsistencyLevel.Strong)
         {
             throw new MetadataUnavailableException(
-                $"The account of Cosmos DB has the default consistency {account.Consistency.DefaultConsistencyLevel}, with which a server would not see what another has acknowledged: set it to Strong.",
+                $"The Cosmos DB account uses {account.Consistency.DefaultConsistencyLevel} consistency, so a server could miss writes acknowledged by another server. Set the default consistency level to Strong.",
                 outcomeUnknown: false);
         }
 
         var database = await _client.CreateDatabaseIfNotExistsAsync(options.Database, cancellationToken: cancellationToken);
         var properties = new ContainerProperties(options.Container, "/pk") { DefaultTimeToLive = -1 };
-        // Nobody asks for anything but the order of keys.
+        // Queries filter and sort only by key, so index nothing else.
         properties.IndexingPolicy.IncludedPaths.Add(new IncludedPath { Path = "/k/?" });
         properties.IndexingPolicy.ExcludedPaths.Add(new ExcludedPath { Path = "/*" });
         _container = await database.Database.CreateContainerIfNotExistsAsync(properties, cancellationToken: cancellationToken);
     }
 }
 
-/// <summary>An item as it is stored.</summary>
+/// <summary>The stored form of a row.</summary>
 internal sealed record CosmosItem
 {
     [JsonPropertyName("id")]
@@ -224,14 +223,14 @@ internal sealed record CosmosItem
     [JsonPropertyName("pk")]
     public string Partition { get; init; } = "rows";
 
-    /// <summary>The row's key in hex; null for the head, and for what is removed.</summary>
+    /// <summary>The row key in hex, or null for the head and tombstones.</summary>
     [JsonPropertyName("k")]
     public string? Key { get; init; }
 
     [JsonPropertyName("v")]
     public ReadOnlyMemory<byte> Value { get; init; }
 
-    /// <summary>Of the head: its version.</summary>
+    /// <summary>The head version. Unused for other items.</summary>
     [JsonPropertyName("n")]
     public long Version { get; init; }
 
@@ -239,10 +238,10 @@ internal sealed record CosmosItem
     public int? SecondsToLive { get; init; }
 }
 
-/// <summary>A page of a query's answer.</summary>
+/// <summary>A page of query results.</summary>
 internal sealed record CosmosPage([property: JsonPropertyName("Documents")] IReadOnlyList<CosmosItem> Documents);
 
-/// <summary>The shapes of items as JSON.</summary>
+/// <summary>The JSON serializer context for Cosmos DB items.</summary>
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(CosmosItem))]
 [JsonSerializable(typeof(CosmosPage))]

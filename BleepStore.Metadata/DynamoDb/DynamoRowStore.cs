@@ -7,10 +7,10 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.DynamoDb;
 
-/// <summary>Rows as items of one table of DynamoDB. A commit is one transaction; all reads are strongly consistent.</summary>
+/// <summary>Stores rows in one DynamoDB table. Each commit is one transaction, and all reads are strongly consistent.</summary>
 internal sealed class DynamoRowStore : IRowStore
 {
-    // See the AWS page "Quotas in Amazon DynamoDB": 100 actions and 4 MB a transaction, 400 KB an item with the names of its attributes, 100 items a read.
+    // DynamoDB quotas: 100 actions and 4 MB per transaction, 400 KB per item including attribute names, and 100 items per batch read.
     private const int MostActions = 100;
     private const int MostKeys = 100;
     private const string Value = "v";
@@ -27,12 +27,13 @@ internal sealed class DynamoRowStore : IRowStore
     /// <inheritdoc/>
     public string Name => "dynamodb";
 
-    // Of the actions, one is the head's and one of the note for who copies the rows. A body here costs as much as five of its requests, and bodies make pages of listings larger than a megabyte.
+    // Reserve one action for the head and one for the change log used by snapshots. Inline bodies are disabled: each would cost as much as five
+    // requests and push listing pages past 1 MB.
 
     /// <inheritdoc/>
     public RowLimits Limits { get; } = new(RowsPerCommit: MostActions - 2, BytesPerCommit: 3_500_000, BytesPerRow: 390_000, InlineBytes: 0);
 
-    /// <summary>Connects, and makes the table where it is missing.</summary>
+    /// <summary>Connects and creates the table if needed.</summary>
     public static async ValueTask<DynamoRowStore> OpenAsync(DynamoOptions options, CancellationToken cancellationToken)
     {
         var configuration = new AmazonDynamoDBConfig
@@ -111,7 +112,7 @@ internal sealed class DynamoRowStore : IRowStore
         {
             TableName = _table,
             ConsistentRead = true,
-            // One more tells whether others follow.
+            // Fetch one extra item to detect whether more follow.
             Limit = limit + 1,
             KeyConditionExpression = "pk = :p AND sk BETWEEN :a AND :b",
             ExpressionAttributeValues = new()
@@ -156,7 +157,7 @@ internal sealed class DynamoRowStore : IRowStore
         {
             if (commit.Changes.Count == 0)
             {
-                // Half the price of a transaction.
+                // A single put costs half as much as a transaction.
                 await AskAsync(
                     token => _client.PutItemAsync(
                         new PutItemRequest
@@ -193,7 +194,7 @@ internal sealed class DynamoRowStore : IRowStore
 
     private static FoundRow RowOf(Dictionary<string, AttributeValue>? item) => item is { Count: > 0 } ? new FoundRow(item[Value].B.ToArray()) : default;
 
-    // Of rows that begin like the end of the range up to the cut, all have to be looked at.
+    // Include every item that shares the upper bound's truncated prefix.
     private static byte[] PastCut(byte[] sort) => sort.Length > DynamoKeys.CutAt ? [.. Enumerable.Repeat(byte.MaxValue, 24)] : [];
 
     private TransactWriteItem ActionOf(RowKey key, ReadOnlyMemory<byte>? value)
@@ -221,7 +222,7 @@ internal sealed class DynamoRowStore : IRowStore
         {
             if (round > MostKeys)
             {
-                throw new RowStoreException(RowStoreFault.Throttled, "DynamoDB answers none of what it is asked for.");
+                throw new RowStoreException(RowStoreFault.Throttled, "DynamoDB repeatedly left a batch read unprocessed.");
             }
 
             var request = new BatchGetItemRequest { RequestItems = new() { [_table] = new KeysAndAttributes { ConsistentRead = true, Keys = wanted } } };
@@ -231,7 +232,7 @@ internal sealed class DynamoRowStore : IRowStore
                 found[DynamoKeys.KeyOf(item[DynamoKeys.Partition].B.ToArray(), item)] = RowOf(item);
             }
 
-            // What did not fit into 16 MB, or came too fast.
+            // Retry keys that were throttled or exceeded the 16 MB response limit.
             wanted = page.UnprocessedKeys is { Count: > 0 } rest ? rest[_table].Keys : [];
         }
 
@@ -256,7 +257,7 @@ internal sealed class DynamoRowStore : IRowStore
             }
         }
 
-        throw new MetadataUnavailableException($"The table {_table} of DynamoDB does not become active.", outcomeUnknown: false);
+        throw new MetadataUnavailableException($"Timed out waiting for DynamoDB table {_table} to become active.", outcomeUnknown: false);
     }
 
     private async ValueTask CreateTableAsync(CancellationToken cancellationToken)
@@ -278,7 +279,7 @@ internal sealed class DynamoRowStore : IRowStore
         }
         catch (RowStoreException e) when (e.InnerException is ResourceInUseException)
         {
-            // Another server makes it.
+            // Another server is creating the table.
         }
     }
 

@@ -5,14 +5,14 @@ using Grpc.Core;
 
 namespace BleepStore.Metadata.Etcd;
 
-/// <summary>Rows as keys of etcd, which a majority of its members has on disk before it answers. The head's version is the revision that changed it last.</summary>
+/// <summary>Stores rows as etcd keys. A commit returns once a quorum has persisted it. The head version is the head key's modification revision.</summary>
 internal sealed class EtcdRowStore : IRowStore
 {
-    // etcd's own limits, where nobody raised them: --max-txn-ops, --max-request-bytes.
+    // Transaction limits for etcd's default and raised --max-txn-ops and --max-request-bytes settings.
     private const int UsualOperations = 128;
     private const int RaisedOperations = 4096;
 
-    // Members need some 50 µs for each row.
+    // Each row takes about 50 µs to apply.
     private const int RowsPerPart = 768;
     private const int UsualBytes = 1_400_000;
     private const int RaisedBytes = 8 << 20;
@@ -37,10 +37,10 @@ internal sealed class EtcdRowStore : IRowStore
     /// <inheritdoc/>
     public RowLimits Limits { get; }
 
-    /// <summary>Until the next compaction.</summary>
+    /// <summary>Snapshots remain readable until etcd compacts their revision.</summary>
     public bool HasSnapshots => true;
 
-    /// <summary>Connects, and finds out how much the cluster takes at once.</summary>
+    /// <summary>Connects and detects the cluster's transaction size limit.</summary>
     public static async ValueTask<EtcdRowStore> OpenAsync(EtcdOptions options, TimeProvider time, CancellationToken cancellationToken)
     {
         var members = new EtcdMembers(options, time);
@@ -162,7 +162,7 @@ internal sealed class EtcdRowStore : IRowStore
 
     private static FoundRow Found(RangeResponse range) => range.Kvs is [var row, ..] ? new FoundRow(row.Value.Memory) : default;
 
-    /// <summary>The rows of a revision, for as long as it is there.</summary>
+    /// <summary>Reads at a fixed revision until that revision is compacted.</summary>
     private sealed class Snapshot(EtcdRowStore store, long revision) : IRowReader
     {
         public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => store.ReadHeadAsync(revision, cancellationToken);

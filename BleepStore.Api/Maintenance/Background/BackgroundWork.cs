@@ -4,8 +4,8 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Runs sweep, collection, reaping and lifecycle rules beside the requests, paced; nothing of it delays readiness and an error only delays the next pass. Of several
-/// servers of one store the leader does so.
+/// Runs the orphan sweep, garbage collection, upload expiration, and lifecycle rules on the maintenance leader. None of them delays readiness, and a
+/// failed pass is retried at the next interval.
 /// </summary>
 internal sealed partial class BackgroundWork(
     BlobSweeper sweeper,
@@ -33,7 +33,7 @@ internal sealed partial class BackgroundWork(
         return await collector.CollectBatchAsync(cancellationToken);
     }
 
-    /// <summary>Repeats <paramref name="batch"/> while it says there is more, then waits; once where there is no interval.</summary>
+    /// <summary>Runs <paramref name="batch"/> until it reports no more work, waits for the interval, and repeats.</summary>
     private async Task RunAsync(string name, Func<ValueTask<bool>> batch, TimeSpan interval, CancellationToken cancellationToken)
     {
         await Task.Yield();
@@ -68,7 +68,7 @@ internal sealed partial class BackgroundWork(
 
     private static partial class Log
     {
-        [LoggerMessage(1221, LogLevel.Error, "Background {Name} failed; it is tried again")]
+        [LoggerMessage(1221, LogLevel.Error, "Background {Name} failed and will be retried")]
         public static partial void Failed(ILogger logger, string name, Exception exception);
     }
 }

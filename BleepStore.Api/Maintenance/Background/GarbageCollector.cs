@@ -10,10 +10,10 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Deletes the bytes that garbage rows name, once no registered reader can still want them, and then the rows. Deleting is idempotent, so a crash
-/// between the two only repeats it. What is held or cannot be deleted is passed over, and comes back in its turn (<see cref="GarbageTurns"/>).
+/// Deletes the blobs listed in garbage rows once no reader uses them, and then deletes the rows. Deletion is idempotent, so a crash between the two
+/// steps is harmless. <see cref="GarbageTurns"/> retries entries that are in use or could not be deleted.
 /// </summary>
-#pragma warning disable CA1001 // The semaphore holds no handle as it is used here, so that it needs no end.
+#pragma warning disable CA1001 // The semaphore never allocates a wait handle.
 internal sealed partial class GarbageCollector(
 #pragma warning restore CA1001
     IMetadataStore metadata,
@@ -25,11 +25,11 @@ internal sealed partial class GarbageCollector(
     TimeProvider time,
     ILogger<GarbageCollector> logger)
 {
-    // Few enough to share a commit with the commands of requests: a larger command takes turns with them. Measured beside a backlog: commands of
-    // 256 rows held 3,000 PUT/s up for half a second. Deletes are durable one by one, but those of one command wait together and share their syncs.
+    // Small enough to share a commit with request commands: batches of 256 rows stalled 3,000 PUT/s for half a second. The deletions of one batch run
+    // concurrently and share their fsync calls.
     private const int RowsPerCommand = 48;
 
-    // What keeps garbage may last, as the absence of a machine does, and each round finds it again.
+    // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.
     private static readonly TimeSpan BetweenWarnings = TimeSpan.FromMinutes(10);
 
     private readonly GarbageTurns _turns = new(metadata, time);
@@ -39,7 +39,7 @@ internal sealed partial class GarbageCollector(
     private Exception? _failure;
     private long? _toldAt;
 
-    /// <summary>Collects one batch; false when nothing is left that may go now.</summary>
+    /// <summary>Collects one batch. Returns false when no more garbage is eligible.</summary>
     public async ValueTask<bool> CollectBatchAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
@@ -52,25 +52,24 @@ internal sealed partial class GarbageCollector(
 
             var graceLimit = await _grace.GetLimitAsync(cancellationToken);
 
-            // In this order: see ReaderRegistry.
+            // The order of these reads matters; see ReaderRegistry.
             var published = metadata.PublishedSequence;
             var upTo = Math.Min(readers.Oldest(published), graceLimit);
             var held = readers.Held();
             var (entries, hasMore) = await _turns.NextAsync(upTo, held, RowsPerCommand, cancellationToken);
             if (entries.Count > 0)
             {
-                // The rest is not even compiled before there is garbage: most of the time, and in most servers for long, there is none.
+                // A separate method, so that a server without garbage does not load or JIT-compile it.
                 await CollectAsync(entries, held, cancellationToken);
             }
 
             if (!hasMore && Interlocked.Exchange(ref _failedRows, 0) is var count and > 0 && (_toldAt is not { } toldAt || time.GetElapsedTime(toldAt) >= BetweenWarnings))
             {
-                // Told once for all of them.
                 _toldAt = time.GetTimestamp();
                 Log.NotDeleted(logger, count, _failure);
             }
 
-            // The uploads of a deleted bucket have become garbage of their own.
+            // Collecting a deleted bucket adds garbage rows for its uploads.
             return hasMore || entries.Exists(entry => entry.Kind == GarbageKind.Bucket);
         }
         finally
@@ -143,13 +142,13 @@ internal sealed partial class GarbageCollector(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // It stays a row and is tried again in a later round.
+            // The garbage row remains and is retried later.
             _failure = e;
             Interlocked.Increment(ref _failedRows);
         }
     }
 
-    /// <summary>False when a reader holds some of it.</summary>
+    /// <summary>Returns false if part of the entry must be kept for now.</summary>
     private async ValueTask<bool> TryDeleteAsync(GarbageEntry entry, HeldContents held, CancellationToken cancellationToken)
     {
         switch (entry.Kind)
@@ -165,7 +164,7 @@ internal sealed partial class GarbageCollector(
                 await ExpandBucketAsync(entry.BucketId, cancellationToken);
                 return true;
             default:
-                throw new InvalidDataException($"Garbage of the unknown kind {entry.Kind}.");
+                throw new InvalidDataException($"Unknown garbage kind {entry.Kind}.");
         }
     }
 
@@ -183,7 +182,7 @@ internal sealed partial class GarbageCollector(
         return await TryCollectPartsAsync(entry, held, listed, withManifest: false, cancellationToken);
     }
 
-    /// <summary>Deletes the parts of an upload that nobody holds; false when some are left.</summary>
+    /// <summary>Deletes the parts of an upload that no reader uses. Returns false if any remain.</summary>
     private async ValueTask<bool> TryCollectPartsAsync(
         GarbageEntry entry, HeldContents held, IReadOnlySet<int> keep, bool withManifest, CancellationToken cancellationToken)
     {
@@ -226,7 +225,7 @@ internal sealed partial class GarbageCollector(
         return isWhole;
     }
 
-    /// <summary>Deletes parts; the answer is what kept some of them, and none of the others.</summary>
+    /// <summary>Deletes as many of the parts as possible, and returns one of the errors if any deletion failed.</summary>
     private async ValueTask<Exception?> ForgetPartsAsync(string uploadId, ImmutableArray<PartRecord> gone, CancellationToken cancellationToken)
     {
         var left = new ConcurrentDictionary<int, Exception>();
@@ -265,7 +264,7 @@ internal sealed partial class GarbageCollector(
 
     private static partial class Log
     {
-        [LoggerMessage(1201, LogLevel.Warning, "{Count} entries of garbage could not be deleted, the last for the reason below; they are tried again")]
+        [LoggerMessage(1201, LogLevel.Warning, "Failed to delete {Count} garbage entries; they will be retried")]
         public static partial void NotDeleted(ILogger logger, int count, Exception? exception);
     }
 }

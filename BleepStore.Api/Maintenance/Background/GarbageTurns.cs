@@ -4,18 +4,18 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Decides which garbage has its turn: first what a reader has let go of, then what is new, and now and then all that is left of before, because it could not be
-/// deleted or is held for long. So neither a slow reader nor a backup nor a damaged disk keeps anything else from being collected. For one caller at a time.
+/// Chooses the garbage to collect next: entries that a reader has released, then new entries, and periodically the entries skipped earlier. A slow
+/// reader, a backup, or a failing disk therefore does not block other garbage. Not thread safe.
 /// </summary>
 internal sealed class GarbageTurns(IMetadataStore metadata, TimeProvider time)
 {
-    // Of what is left most is still held: looking at it is cheap.
+    // Most skipped entries are still in use, so retry passes read large pages.
     private const int RowsPerLook = 1000;
 
     private static readonly TimeSpan RoundInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LongestRoundInterval = TimeSpan.FromMinutes(5);
 
-    // Held by name, by somebody who reads just that: no more than all readers read.
+    // Entries that a reader has pinned individually. The active readers bound its size.
     private readonly List<GarbageEntry> _held = [];
     private (long Sequence, int Ordinal)? _seen;
     private (long Sequence, int Ordinal)? _round;
@@ -24,9 +24,9 @@ internal sealed class GarbageTurns(IMetadataStore metadata, TimeProvider time)
     private long _since;
     private TimeSpan _pause;
 
-    /// <summary>Up to <paramref name="limit"/> entries that nobody holds, and whether more may follow at once.</summary>
-    /// <param name="upTo">Sequence up to which garbage is free.</param>
-    /// <param name="held">What readers hold of it.</param>
+    /// <summary>Returns up to <paramref name="limit"/> entries that are not in use, and whether more may be available now.</summary>
+    /// <param name="upTo">The highest sequence that may be collected.</param>
+    /// <param name="held">The content that readers are using.</param>
     public async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> NextAsync(long upTo, HeldContents held, int limit, CancellationToken cancellationToken)
     {
         var entries = TakeLetGo(held, limit);
@@ -50,7 +50,7 @@ internal sealed class GarbageTurns(IMetadataStore metadata, TimeProvider time)
         return (entries, page.Length == limit);
     }
 
-    /// <summary>Tells that something of what had its turn is still there.</summary>
+    /// <summary>Schedules a retry pass because an entry was not collected.</summary>
     public void Leave()
     {
         if (!_hasRest && !_isInRound)
@@ -111,7 +111,7 @@ internal sealed class GarbageTurns(IMetadataStore metadata, TimeProvider time)
         return _isInRound;
     }
 
-    /// <summary>Goes on through what is left of the garbage that had its first turn: no new reader can find it, so what is held is all that keeps it.</summary>
+    /// <summary>Continues the retry pass. New readers cannot reach these entries, so only <paramref name="held"/> can protect them.</summary>
     private async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> GoRoundAsync(HeldContents held, int limit, CancellationToken cancellationToken)
     {
         var free = new List<GarbageEntry>();
@@ -139,7 +139,7 @@ internal sealed class GarbageTurns(IMetadataStore metadata, TimeProvider time)
             return (free, HasMore: true);
         }
 
-        // A long round is followed by a longer rest: what is held for days is not looked at all day.
+        // The delay grows with the duration of the pass, which limits the cost of garbage that stays pinned for days.
         var rest = Math.Clamp(10 * time.GetElapsedTime(_since).Ticks, RoundInterval.Ticks, LongestRoundInterval.Ticks);
         (_isInRound, _since, _pause) = (false, time.GetTimestamp(), TimeSpan.FromTicks(rest));
         return (free, HasMore: false);

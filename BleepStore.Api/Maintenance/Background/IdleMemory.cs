@@ -1,22 +1,19 @@
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Gives memory back to the system once a load has ended: collectors and pools keep what the load needed for the next one, which on a machine that
-/// has other things to do may never come. Costs a full collection, so only after a load and only while nobody asks for anything; what the C library
-/// has free costs next to nothing, and goes back during a load too.
+/// Returns memory to the operating system after a burst of load. The GC and buffer pools would otherwise keep it indefinitely. A full collection is
+/// expensive, so it runs only when the server is idle. Trimming the native heap is cheap and also happens under load.
 /// </summary>
-/// <param name="allocatedBytes">Bytes the process has ever allocated.</param>
-/// <param name="release">Gives back what is not in use.</param>
-/// <param name="time">The clock.</param>
+/// <param name="allocatedBytes">Returns the total bytes that the process has allocated.</param>
+/// <param name="release">Releases unused memory.</param>
 internal sealed class IdleMemory(Func<long> allocatedBytes, Action release, TimeProvider time) : BackgroundService
 {
-    /// <summary>Between two looks.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    /// <summary>More than this allocated between two looks is work.</summary>
+    /// <summary>The server is idle if it allocates less than this in one interval.</summary>
     public const long IdleBytes = 2L << 20;
 
-    /// <summary>Less than this allocated since the last time is not worth a collection.</summary>
+    /// <summary>The minimum allocation since the last release that justifies a full collection.</summary>
     public const long LoadBytes = 64L << 20;
 
     private long _seen;
@@ -27,7 +24,7 @@ internal sealed class IdleMemory(Func<long> allocatedBytes, Action release, Time
     {
     }
 
-    /// <summary>Looks once, and gives back where a load has ended.</summary>
+    /// <summary>Samples allocations, and releases memory if a burst has ended.</summary>
     public void Look()
     {
         var allocated = allocatedBytes();

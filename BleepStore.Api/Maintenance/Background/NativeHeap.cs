@@ -3,23 +3,23 @@ using System.Runtime.InteropServices;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Bounds what the C library's heap keeps: by default it has eight arenas for each processor, and each keeps what SQLite and the runtime once
-/// needed at the same time. Nothing here allocates natively often enough to wait for another thread.
+/// Limits the memory that glibc's allocator retains. By default it creates eight arenas per CPU, and each keeps its peak size. Native allocations are
+/// too rare here for fewer arenas to cause contention.
 /// </summary>
 internal static partial class NativeHeap
 {
-    // Of malloc.h, with names of glibc's own: option, value, and the variable that says the same from outside.
+    // The mallopt option from malloc.h, its value, and the environment variable that overrides it.
     private static readonly (int Option, int Value, string Variable)[] Bounds =
     [
         (-8, 2, "MALLOC_ARENA_MAX"),
 
-        // The library raises both, to as much as 64 MB, with the largest piece that was ever given back, and keeps that much free in each arena from
-        // then on; a bound that was set stays. The second is eight times the library's own beginning, with which pages of listings cost 5% more.
+        // Unless they are set, glibc raises both thresholds dynamically up to 64 MB and keeps that much free in each arena. The trim threshold is
+        // eight times glibc's initial value, which made listings 5% slower.
         (-3, 128 << 10, "MALLOC_MMAP_THRESHOLD_"),
         (-1, 1 << 20, "MALLOC_TRIM_THRESHOLD_"),
     ];
 
-    /// <summary>To be called before there are threads; does nothing where the C library is another one.</summary>
+    /// <summary>Applies the limits. Call before starting threads. Does nothing without glibc.</summary>
     public static void Bound()
     {
         if (!OperatingSystem.IsLinux())
@@ -53,7 +53,7 @@ internal static partial class NativeHeap
         }
         catch (Exception e) when (e is EntryPointNotFoundException or DllNotFoundException)
         {
-            // Another C library has no arenas to bound, and gives back by itself.
+            // Other C libraries have no arenas and release memory automatically.
         }
     }
 

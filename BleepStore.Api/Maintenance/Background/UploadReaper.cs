@@ -3,15 +3,13 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.Background;
 
-/// <summary>Aborts uploads that got no part for a lease's time.</summary>
-/// <param name="metadata">The store.</param>
-/// <param name="lease">Time after the last part; zero never reaps.</param>
-/// <param name="time">The clock.</param>
+/// <summary>Aborts multipart uploads that have been idle for longer than the upload lease.</summary>
+/// <param name="lease">The maximum time since the last part. Zero disables expiration.</param>
 internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, TimeProvider time)
 {
     private const int UploadsPerPass = 100;
 
-    /// <summary>Aborts one batch; false when none is left that may go now.</summary>
+    /// <summary>Aborts one batch. Returns false when no more uploads have expired.</summary>
     public async ValueTask<bool> ReapBatchAsync(CancellationToken cancellationToken)
     {
         if (lease == TimeSpan.Zero)

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Where a check stands.</summary>
+/// <summary>The state of a check.</summary>
 internal enum CheckState
 {
     Running,
@@ -11,13 +11,12 @@ internal enum CheckState
     Failed,
 }
 
-/// <summary>What one check has done and found so far. Written by the check, read by anybody at any time.</summary>
+/// <summary>The progress and findings of one check. Safe to read while the check runs.</summary>
 /// <param name="name"><c>scrub</c> or <c>fsck</c>.</param>
-/// <param name="startedAt">When it began.</param>
-/// <param name="found">Told of every finding; null for nobody.</param>
+/// <param name="found">An optional callback invoked for each finding.</param>
 internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Finding>? found = null)
 {
-    /// <summary>Findings beyond this many are counted and told of, not kept.</summary>
+    /// <summary>Findings beyond this limit are counted and reported, but not retained.</summary>
     public const int MaxKept = 1000;
 
     private readonly Lock _lock = new();
@@ -36,31 +35,31 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 
     public DateTimeOffset StartedAt { get; } = startedAt;
 
-    /// <summary>What it cannot look at, in a sentence; null when it looks at all there is.</summary>
+    /// <summary>Describes anything the check cannot verify, or null.</summary>
     public string? Limitation { get; init; }
 
-    /// <summary>When it ended, however; null while it runs.</summary>
+    /// <summary>The end time, or null while running.</summary>
     public DateTimeOffset? EndedAt { get; private set; }
 
     public CheckState State { get; private set; } = CheckState.Running;
 
-    /// <summary>Why it failed; null when it did not.</summary>
+    /// <summary>The error message if the check failed.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>What it looks at now, in words.</summary>
+    /// <summary>The name of the current phase.</summary>
     public string Phase { get; private set; } = "";
 
-    /// <summary>Share of the phase that is done, about; null when nobody knows how much there is.</summary>
+    /// <summary>The estimated progress of the phase from 0 to 1, or null if unknown.</summary>
     public double? Share => State == CheckState.Done ? 1 : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes) : _share;
 
     /// <summary>Begins a phase.</summary>
-    /// <param name="phase">What is looked at, in words.</param>
-    /// <param name="expectedBytes">How much it will read, about, where that tells how far it is; 0 otherwise.</param>
+    /// <param name="phase">The name of the phase.</param>
+    /// <param name="expectedBytes">The estimated bytes to read, or 0 if progress is not measured in bytes.</param>
     public void Begin(string phase, long expectedBytes = 0) => (Phase, _share, _expectedBytes) = (phase, null, expectedBytes);
 
-    /// <summary>Tells how far the phase has come.</summary>
+    /// <summary>Updates the progress of the current phase.</summary>
     /// <param name="done">Units done.</param>
-    /// <param name="expected">Units that there are, about; 0 when unknown.</param>
+    /// <param name="expected">The estimated total units, or 0 if unknown.</param>
     public void Advance(long done, long expected) => _share = expected > 0 ? Math.Min(1, (double)done / expected) : null;
 
     public void CountRecord() => Interlocked.Increment(ref _records);
@@ -69,7 +68,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 
     public void CountBytes(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
-    /// <summary>Counts something that changed too often to be judged.</summary>
+    /// <summary>Counts an item that could not be verified because of concurrent writes.</summary>
     public void CountSkipped() => Interlocked.Increment(ref _skipped);
 
     public void Report(Finding finding)
@@ -88,7 +87,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
         found?.Invoke(finding);
     }
 
-    /// <summary>Takes over what the server that does the work says of it.</summary>
+    /// <summary>Copies the progress of a check running on a remote server.</summary>
     public void Follow(string phase, double? share, in CheckTally tally)
     {
         lock (_lock)
@@ -105,7 +104,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
         State = state;
     }
 
-    /// <summary>The numbers as they are now.</summary>
+    /// <summary>Returns the current totals.</summary>
     public CheckTally Tally()
     {
         lock (_lock)
@@ -131,12 +130,12 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     }
 }
 
-/// <summary>The numbers of a check.</summary>
-/// <param name="Records">Objects and parts looked at.</param>
-/// <param name="Blobs">Blobs and inline bodies read, whole or at their ends.</param>
-/// <param name="BytesRead">Plain bytes verified.</param>
-/// <param name="Damaged">Findings that are damage and not repaired.</param>
+/// <summary>The totals of a check.</summary>
+/// <param name="Records">Objects and parts checked.</param>
+/// <param name="Blobs">Blobs and inline bodies read fully or partially.</param>
+/// <param name="BytesRead">Plaintext bytes verified.</param>
+/// <param name="Damaged">Unrepaired corruption findings.</param>
 /// <param name="Repaired">Findings that were repaired.</param>
-/// <param name="Orphans">Blobs that no row names and that are still there.</param>
-/// <param name="Skipped">Things that changed too often to be judged.</param>
+/// <param name="Orphans">Orphaned blobs that remain in storage.</param>
+/// <param name="Skipped">Items skipped because of concurrent writes.</param>
 internal readonly record struct CheckTally(long Records, long Blobs, long BytesRead, long Damaged, long Repaired, long Orphans, long Skipped);

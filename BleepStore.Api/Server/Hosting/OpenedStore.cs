@@ -13,15 +13,11 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>A store that this process holds: opened, locked, recovered and seeded.</summary>
-/// <param name="Metadata">Everything known but the bytes.</param>
-/// <param name="Storage">The bytes.</param>
-/// <param name="StoreId">Which store it is.</param>
-/// <param name="Boot">This start in the history of the node.</param>
-/// <param name="RootKey">Wraps the secrets at rest.</param>
+/// <summary>A store that is locked, recovered, and ready to serve.</summary>
+/// <param name="RootKey">Encrypts secrets at rest.</param>
 internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Storage, string StoreId, NodeBoot Boot, RootKey RootKey) : IAsyncDisposable
 {
-    /// <summary>This machine's part in a cluster; null where it serves alone.</summary>
+    /// <summary>The local cluster node; null outside a cluster.</summary>
     public ClusterNode? Cluster { get; init; }
 
     public StorageOwnership Ownership { get; init; } = StorageOwnership.Untracked(Metadata);
@@ -37,10 +33,8 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     }
 }
 
-/// <summary>A store that no server has, held by this process for a check.</summary>
-/// <param name="Metadata">Everything known but the bytes.</param>
-/// <param name="Storage">The bytes.</param>
-/// <param name="Boot">A boot after all others: none runs.</param>
+/// <summary>A store opened without starting a boot, for offline commands and read-only mode.</summary>
+/// <param name="Boot">A placeholder that is higher than every real boot.</param>
 internal sealed record StoreUnderCheck(IMetadataStore Metadata, IObjectStorage Storage, NodeBoot Boot, StorageOwnership Ownership) : IAsyncDisposable
 {
     public async ValueTask DisposeAsync()
@@ -50,7 +44,7 @@ internal sealed record StoreUnderCheck(IMetadataStore Metadata, IObjectStorage S
     }
 }
 
-/// <summary>Registers an opened store; whoever opened it disposes it.</summary>
+/// <summary>Registers an opened store. The caller remains responsible for disposing it.</summary>
 internal static class OpenedStoreRegistration
 {
     public static IServiceCollection AddStore(

@@ -16,23 +16,23 @@ using BleepStore.Storage.Sqlite;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Where the bytes lie, taken for this process: it tells whose it is, a boot claims it, and then it is opened as the storage.</summary>
-[SuppressMessage("Reliability", "CA2000", Justification = "Who takes a place disposes it, and with it its root or client.")]
+/// <summary>Opens a storage backend in steps: lock it and read its identity, record a boot, and then create the <see cref="IObjectStorage"/>.</summary>
+[SuppressMessage("Reliability", "CA2000", Justification = "The caller disposes the result, which owns the root or client.")]
 internal abstract class StoragePlace : IAsyncDisposable
 {
-    /// <summary>How people name it.</summary>
+    /// <summary>The location to show in messages.</summary>
     public virtual string Name => "memory";
 
-    /// <summary>The store that it belongs to; null for none yet.</summary>
+    /// <summary>The id of the store that owns the storage; null if the storage is new.</summary>
     public virtual string? StoreId => null;
 
-    /// <summary>The highest boot that may have written there.</summary>
+    /// <summary>The highest boot that may have written to the storage.</summary>
     public virtual uint HighestBoot => 0;
 
     /// <summary>Null for in-memory storage.</summary>
     public virtual IOwnerFile? OwnerFile => null;
 
-    /// <summary>Takes the place that the configuration names.</summary>
+    /// <summary>Acquires the configured storage for a server.</summary>
     public static async ValueTask<StoragePlace> TakeAsync(StorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
         => options.Backend switch
         {
@@ -42,8 +42,8 @@ internal abstract class StoragePlace : IAsyncDisposable
             _ => await TakeGatewayAsync(options, mayWrite: true, environment, cancellationToken),
         };
 
-    /// <summary>Takes a place whose store no server has.</summary>
-    /// <param name="mayRepair">False to change nothing there.</param>
+    /// <summary>Acquires the configured storage for an offline command or a read-only server.</summary>
+    /// <param name="mayRepair">False to leave the storage unchanged.</param>
     public static async ValueTask<StoragePlace> TakeForCheckAsync(
         StorageOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -55,20 +55,20 @@ internal abstract class StoragePlace : IAsyncDisposable
         var root = mayRepair
             ? StorageRoot.Open(new PhysicalFileSystem(), options.LocalRoot)
             : StorageRoot.Inspect(new PhysicalFileSystem(), options.LocalRoot);
-        // Without upkeep of packs: whoever repairs decides what is written.
+        // Pack compaction is off so that only explicit repairs write.
         return new Local(root, environment, PackOptions.Off);
     }
 
-    /// <summary>Makes it durable that a boot of a store may write there.</summary>
+    /// <summary>Durably records that a boot of the store may write to the storage.</summary>
     public virtual ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
-    /// <summary>The storage, which holds the place from then on.</summary>
+    /// <summary>Creates the storage, which takes ownership of the lock or client.</summary>
     public abstract IObjectStorage Open();
 
-    /// <summary>Lets the place go, unless it was opened.</summary>
+    /// <summary>Releases the lock or client unless <see cref="Open"/> was called.</summary>
     public abstract ValueTask DisposeAsync();
 
-    // In methods of their own, so that the SDKs of providers are loaded for those who use them.
+    // Each provider has its own method so that its SDK is loaded only when used.
     private static async ValueTask<StoragePlace> TakeGatewayAsync(
         StorageOptions options, bool mayWrite, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -78,7 +78,7 @@ internal abstract class StoragePlace : IAsyncDisposable
             StorageBackend.Aws => await OpenAwsAsync(options.Aws, environment, cancellationToken),
             StorageBackend.Azure => await OpenAzureAsync(options.Azure, environment, cancellationToken),
             StorageBackend.Gcp => await OpenGcpAsync(options.Gcp, environment, cancellationToken),
-            _ => throw new ArgumentOutOfRangeException(nameof(options), options.Backend, "A backend without a storage."),
+            _ => throw new ArgumentOutOfRangeException(nameof(options), options.Backend, "Unknown storage backend."),
         };
         return new Gateway(storage, options.Place);
     }
@@ -92,7 +92,7 @@ internal abstract class StoragePlace : IAsyncDisposable
         var access = options.AccessKeyId is null
             ? S3Access.Read(options.EndpointUrl, options.Region, environment.Variables)
             : new S3Access(options.EndpointUrl, options.Region, options.AccessKeyId, options.SecretAccessKey, SessionToken: null);
-        // The storage bounds and repeats its requests by itself.
+        // The gateway applies its own timeouts and retries.
         var client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, options.UsePathStyle);
         return S3ObjectStorage.OpenAsync(client, options.Bucket!, options.Prefix, environment.Time, cancellationToken, options.Naming);
     }
@@ -103,20 +103,20 @@ internal abstract class StoragePlace : IAsyncDisposable
         var connection = options.FindConnectionString(environment.Variables)
             ?? throw new StartException(
                 ExitCodes.Usage,
-                "There is no key for Azure: set storage.azure.connection_string, AZURE_STORAGE_CONNECTION_STRING, or AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.");
+                "No Azure credentials found. Set storage.azure.connection_string, AZURE_STORAGE_CONNECTION_STRING, or AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.");
         try
         {
             return await AzureObjectStorage.OpenAsync(connection, options.Container!, options.Prefix, environment.Time, cancellationToken, options.Naming);
         }
         catch (FormatException e)
         {
-            throw new StartException(ExitCodes.Usage, $"The connection string for Azure is none: {e.Message}", e);
+            throw new StartException(ExitCodes.Usage, $"Invalid Azure connection string: {e.Message}", e);
         }
     }
 
     private static ValueTask<GatewayObjectStorage> OpenGcpAsync(GcpStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
-        // Google's SDK needs code that is made at run time; the compiler of the native binary leaves out what follows.
+        // Google's SDK requires dynamic code. This check lets Native AOT trim the rest of the method.
         if (!RuntimeFeature.IsDynamicCodeSupported)
         {
             throw new StartException(ExitCodes.Usage, "storage.backend gcp is not available in the native binary: use the tool or the container image.");
@@ -126,7 +126,7 @@ internal abstract class StoragePlace : IAsyncDisposable
         return credentials is not null || options.EndpointUrl is not null
             ? GcsObjectStorage.OpenAsync(credentials, options.EndpointUrl, options.Bucket!, options.Prefix, environment.Time, cancellationToken, options.Naming)
             : throw new StartException(
-                ExitCodes.Usage, "There are no credentials for Google Cloud Storage: set storage.gcp.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
+                ExitCodes.Usage, "No Google Cloud Storage credentials found. Set storage.gcp.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
     }
 
     private sealed class Local(StorageRoot root, HostEnvironmentValues environment, PackOptions packs) : StoragePlace

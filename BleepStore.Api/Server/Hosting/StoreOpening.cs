@@ -17,8 +17,8 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Start is recovery: takes the metadata and the storage root for this process, makes sure they belong together, begins a boot whose blob ids
-/// were never used, and seeds accounts and buckets. Nothing was cleanly shut down before.
+/// Opens a store: locks the metadata and storage, verifies that they belong together, starts a boot, and seeds accounts and buckets. Every start
+/// performs crash recovery.
 /// </summary>
 internal static class StoreOpening
 {
@@ -28,8 +28,8 @@ internal static class StoreOpening
     // Stands in for the boot of a process that writes no blobs.
     private static readonly NodeBoot NoBoot = new(Node, uint.MaxValue);
 
-    /// <summary>The store, ready to serve.</summary>
-    /// <exception cref="StartException">It cannot be opened, in one sentence.</exception>
+    /// <summary>Opens the store for serving.</summary>
+    /// <exception cref="StartException">The store cannot be opened.</exception>
     public static async Task<OpenedStore> OpenAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -45,9 +45,9 @@ internal static class StoreOpening
         }
     }
 
-    /// <summary>The store as it lies there, for a check while no server runs: no boot is begun, nothing is recovered, seeded or swept.</summary>
-    /// <param name="mayRepair">True to let commands and deletions through; false to change nothing but the locks.</param>
-    /// <exception cref="StartException">It cannot be opened, in one sentence.</exception>
+    /// <summary>Opens a stopped store for an offline command, without starting a boot or seeding.</summary>
+    /// <param name="mayRepair">True to allow writes; false to change nothing except the lock files.</param>
+    /// <exception cref="StartException">The store cannot be opened.</exception>
     public static async Task<StoreUnderCheck> OpenForCheckAsync(
         BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -59,7 +59,7 @@ internal static class StoreOpening
         catch (Exception e) when (IsExpected(e))
         {
             var advice = e is StoreLockedException or MetadataUnavailableException { InnerException: IOException }
-                ? " A running server checks its own store: POST /admin/fsck or /admin/scrub on its admin listener."
+                ? " To check a running server, use POST /admin/fsck or POST /admin/scrub on its admin port."
                 : "";
             throw new StartException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}{advice}", e);
         }
@@ -132,7 +132,7 @@ internal static class StoreOpening
         }
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The parts belong to the opened store, or are disposed by the catch.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
     private static async Task<OpenedStore> OpenPartsAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -156,7 +156,7 @@ internal static class StoreOpening
             place = await pairing.OpenAsync(() => StoragePlace.TakeAsync(options.Storage, environment, cancellationToken), cancellationToken);
             // In-memory metadata has no lasting identity, so it adopts the storage's.
             var storeId = metadata.IsDurable ? metadata.StoreId : place.StoreId ?? metadata.StoreId;
-            // Durable before the first row that it wraps; nothing may come in its place once there are such rows.
+            // The root key must be durable before it encrypts any row, and must never be regenerated afterward.
             var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
             if (!await ownership.InitializeAsync(isNewStorage: place.StoreId is null, cancellationToken) && takeover is not null)
@@ -227,13 +227,13 @@ internal static class StoreOpening
         }
     }
 
-    // A new store there would be in the way of the one that is being restored.
+    // Creating a new database here would block the interrupted restore.
     private static void RequireRestored(MetadataOptions options)
     {
         if (options.Engine == MetadataEngine.Sqlite && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + DiskRestorePlace.UnfinishedSuffix))
         {
             throw new StartException(
-                ExitCodes.StoreUnavailable, $"A restore to {Path.GetFullPath(options.SqlitePath)} has not come to its end: run bleepstore restore again.");
+                ExitCodes.StoreUnavailable, $"The restore to {Path.GetFullPath(options.SqlitePath)} is incomplete. Run 'bleepstore restore' again.");
         }
     }
 
@@ -290,7 +290,7 @@ internal static class StoreOpening
         var rootKey = RootKeyFile.Open(options.RootKeyPath, fromEnvironment, mayCreate: wrapped.IsEmpty && !options.Server.IsReadOnly);
         foreach (var credential in wrapped)
         {
-            // The wrong key must be found before anything is wrapped by it.
+            // Detect a wrong root key before it encrypts anything.
             _ = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
         }
 
