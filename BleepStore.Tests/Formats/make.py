@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
-"""Makes the stores of a format, by the release that writes it: one closed in order, one killed with its journal, and what they must answer.
+"""Generates a format fixture: data written by a release, and the responses that later releases must return for it.
 
-make.py SERVER PORT FOLDER      SERVER is the built bleepstore.dll, FOLDER for example BleepStore.Tests/Formats/2
+Usage: make.py SERVER KIND FOLDER
 
-With BLEEPSTORE__METADATA__ENGINE=local they are those of that engine.
+  SERVER  the release's bleepstore executable
+  KIND    sqlite, journal, sqlite-storage, gateway, postgres, cluster, backup or export
+  FOLDER  the output folder, for example BleepStore.Tests/Formats/postgres-2
 
-Every kind of record and every shape of bytes is in each. Bodies are text that packs well, and small settings take the place of large bodies.
+Each fixture contains every record type and blob layout. Compressible bodies and low thresholds keep it small.
 """
-import atexit, base64, hashlib, http.client, json, os, shutil, signal, subprocess, sys, tempfile, time, urllib.parse, zipfile
+import atexit, base64, glob, hashlib, http.client, json, os, shutil, signal, subprocess, sys, tempfile, time, urllib.parse, zipfile
 
 import boto3
 from botocore.auth import S3SigV4QueryAuth
@@ -15,8 +17,23 @@ from botocore.awsrequest import AWSRequest
 from botocore.config import Config
 from botocore.credentials import Credentials
 
-SERVER, PORT, FOLDER = sys.argv[1], sys.argv[2], sys.argv[3]
-URL = 'http://127.0.0.1:' + PORT
+if len(sys.argv) != 4:
+    raise SystemExit(__doc__)
+SERVER, KIND, FOLDER = os.path.abspath(sys.argv[1]), sys.argv[2], sys.argv[3]
+PORT, UPSTREAM_PORT, POSTGRES_PORT = 20900, 20905, 20906
+# etcd stores these ports, so DeploymentFormatTests uses the same ones.
+PEER_PORTS = 20910, 20913, 20916
+URL = f'http://127.0.0.1:{PORT}'
+SETTINGS = {
+    'server.admin_port': 'off', 'storage.min_free': '0', 'storage.local.pack_threshold': '16KiB', 'encryption.allow_customer_keys_over_http': 'true',
+    'metadata.sqlite.path': 'metadata/metadata.db', 'metadata.local.root_dir': 'metadata', 'storage.local.root_dir': 'objects',
+}
+# An unreachable broker and a short queue produce both pending events and dead letters.
+QUEUE = {'queue.enabled': 'true', 'queue.redis.url': 'redis://127.0.0.1:1', 'queue.max_pending': '20', 'queue.on_full': 'dead-letter'}
+GATEWAY = {
+    'storage.backend': 'aws', 'storage.aws.bucket': 'blobs', 'storage.aws.endpoint_url': f'http://127.0.0.1:{UPSTREAM_PORT}',
+    'storage.aws.access_key_id': 'bleepstore', 'storage.aws.secret_access_key': 'bleepstore-secret',
+}
 KEYS = dict(aws_access_key_id='bleepstore', aws_secret_access_key='bleepstore-secret', region_name='us-east-1')
 CUSTOMER_KEY = hashlib.sha256(b'the key of a customer').digest()
 SSE_C = {
@@ -32,49 +49,32 @@ def body(name, size):
 
 
 class Store:
-    def __init__(self, data):
-        self.data = data
+    def __init__(self):
         self.expected = []
         self.s3 = boto3.client('s3', endpoint_url=URL, config=Config(s3={'addressing_style': 'path'}, retries={'max_attempts': 1}), **KEYS)
         self.iam = boto3.client('iam', endpoint_url=URL, config=Config(retries={'max_attempts': 1}), **KEYS)
 
-    def start(self):
-        ready = os.path.join(tempfile.mkdtemp(), 'ready')
-        self.process = subprocess.Popen(
-            ['dotnet', SERVER, '--host', '127.0.0.1', '--port', PORT, '--ready-file', ready],
-            env=dict(os.environ, BLEEPSTORE__SERVER__ADMIN_PORT='off', BLEEPSTORE__STORAGE__MIN_FREE='0', BLEEPSTORE__STORAGE__LOCAL__PACK_THRESHOLD='16KiB',
-                     BLEEPSTORE__ENCRYPTION__ALLOW_CUSTOMER_KEYS_OVER_HTTP='true', BLEEPSTORE__METADATA__SQLITE__PATH=self.data + '/metadata/metadata.db',
-                     BLEEPSTORE__METADATA__LOCAL__ROOT_DIR=self.data + '/metadata', BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR=self.data + '/objects', BLEEPSTORE__QUEUE__ENABLED='true',
-                     # Nobody listens there, and only some events may wait: so there are both, those that do and those that were given up.
-                     BLEEPSTORE__QUEUE__REDIS__URL='redis://127.0.0.1:1', BLEEPSTORE__QUEUE__MAX_PENDING='20', BLEEPSTORE__QUEUE__ON_FULL='dead-letter'),
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        atexit.register(self.process.kill)
-        while not os.path.exists(ready):
-            if self.process.poll() is not None:
-                raise SystemExit(f'The server ended with {self.process.returncode}.')
-            time.sleep(.05)
-
     def expect(self, path, *contains, headers=None):
-        """Asks for something, and writes down what every later release must answer: the bytes, or pieces of a document."""
+        """Sends a GET and records what later releases must return: the exact object, or fragments of a document."""
         request = AWSRequest('GET', URL + path, headers=dict(headers or {}))
         S3SigV4QueryAuth(Credentials('bleepstore', 'bleepstore-secret'), 's3', 'us-east-1', expires=60).add_auth(request)
         signed = urllib.parse.urlsplit(request.url)
-        connection = http.client.HTTPConnection('127.0.0.1', int(PORT))
+        connection = http.client.HTTPConnection('127.0.0.1', PORT)
         connection.request('GET', signed.path + '?' + signed.query, headers=dict(headers or {}))
-        answer = connection.getresponse()
-        read = answer.read()
+        response = connection.getresponse()
+        read = response.read()
         text = read.decode(errors='replace')
-        if answer.status != 200 or any(piece not in text for piece in contains):
-            raise SystemExit(f'{path} is answered {answer.status}: {text[:2000]}')
-        told = {'path': path, 'headers': headers or {}, 'contains': contains}
+        if response.status != 200 or any(piece not in text for piece in contains):
+            raise SystemExit(f'{path} returned {response.status}: {text[:2000]}')
+        expected = {'path': path, 'headers': headers or {}, 'contains': contains}
         if not contains:
-            told |= {'sha256': hashlib.sha256(read).hexdigest(), 'length': len(read), 'etag': answer.headers['ETag'], 'type': answer.headers['Content-Type'],
-                     'metadata': {name.lower(): value for name, value in answer.headers.items() if name.lower().startswith('x-amz-meta-')}}
-        self.expected.append(told)
+            expected |= {'sha256': hashlib.sha256(read).hexdigest(), 'length': len(read), 'etag': response.headers['ETag'], 'type': response.headers['Content-Type'],
+                     'metadata': {name.lower(): value for name, value in response.headers.items() if name.lower().startswith('x-amz-meta-')}}
+        self.expected.append(expected)
 
     def put(self, bucket, key, size, **more):
-        answer = self.s3.put_object(Bucket=bucket, Key=key, Body=body(key, size), ContentType='text/plain', Metadata={'size': str(size)}, **more)
-        return answer.get('VersionId')
+        response = self.s3.put_object(Bucket=bucket, Key=key, Body=body(key, size), ContentType='text/plain', Metadata={'size': str(size)}, **more)
+        return response.get('VersionId')
 
     def put_parts(self, bucket, key, sizes, **more):
         upload = self.s3.create_multipart_upload(Bucket=bucket, Key=key, ContentType='text/plain', **more)['UploadId']
@@ -178,36 +178,167 @@ def fill_identities(store):
     iam.create_open_id_connect_provider(Url='https://idp.example.com', ClientIDList=['photos'], ThumbprintList=['0' * 40])
 
 
-def make(name, is_killed):
-    data = tempfile.mkdtemp()
-    store = Store(data)
-    store.start()
-    for fill in fill_plain, fill_versions, fill_documents, fill_identities:
-        fill(store)
-    if is_killed:
-        # Whoever reads keeps what was deleted: the garbage is still there when the process dies.
-        store.put_parts('plain', 'read', [5 << 20])
-        reading = store.s3.get_object(Bucket='plain', Key='read')['Body']
-        reading.read(1)
-        for key, size in ('gone-inline', 100), ('gone-pack', 8000), ('gone-file', 20000):
-            store.put('plain', key, size)
-            store.s3.delete_object(Bucket='plain', Key=key)
-        store.s3.delete_object(Bucket='plain', Key='read')
-    store.process.send_signal(signal.SIGKILL if is_killed else signal.SIGTERM)
-    store.process.wait()
+def fill():
+    store = Store()
+    for step in fill_plain, fill_versions, fill_documents, fill_identities:
+        step(store)
+    return store
+
+
+def temporary_directory():
+    path = tempfile.mkdtemp()
+    atexit.register(shutil.rmtree, path)
+    return path
+
+
+def environment(settings):
+    return os.environ | {'BLEEPSTORE__' + key.upper().replace('.', '__'): value for key, value in (SETTINGS | settings).items()}
+
+
+def run(data, *arguments):
+    subprocess.run([SERVER, *arguments], cwd=data, env=environment({}), check=True)
+
+
+class Server:
+    def __init__(self, data, settings, port=PORT):
+        os.makedirs(data, exist_ok=True)
+        self.ready_file = os.path.join(temporary_directory(), 'ready')
+        self.process = subprocess.Popen([SERVER, '--host', '127.0.0.1', '--port', str(port), '--ready-file', self.ready_file],
+                                        cwd=data, env=environment(settings), stdout=subprocess.DEVNULL)
+        atexit.register(self.process.kill)
+
+    def ready(self):
+        while not os.path.exists(self.ready_file):
+            if self.process.poll() is not None:
+                raise SystemExit(f'The server exited with code {self.process.returncode}.')
+            time.sleep(.05)
+        return self
+
+    def stop(self, how=signal.SIGTERM):
+        self.process.send_signal(how)
+        self.process.wait()
+
+
+def populate(data, settings):
+    server = Server(data, QUEUE | settings).ready()
+    store = fill()
+    server.stop()
+    return store
+
+
+def save(name, data, store):
     os.makedirs(FOLDER, exist_ok=True)
-    with zipfile.ZipFile(f'{FOLDER}/{name}.zip', 'w', zipfile.ZIP_DEFLATED, compresslevel=9) as packed:
-        for folder, folders, files in os.walk(data):
+    with zipfile.ZipFile(f'{FOLDER}/{name}.zip', 'w', zipfile.ZIP_DEFLATED, compresslevel=9) as archive:
+        for folder, _, files in os.walk(data):
             for file in sorted(files):
                 path = os.path.join(folder, file)
-                if file not in ('lock', 'lock.holder', 'store.lock', 'reserve') and not file.endswith('-shm'):
-                    packed.write(path, os.path.relpath(path, data))
-    with open(f'{FOLDER}/{name}.json', 'w') as told:
-        json.dump(store.expected, told, indent=1, ensure_ascii=False)
-        told.write('\n')
-    shutil.rmtree(data)
-    print(name, os.path.getsize(f'{FOLDER}/{name}.zip'), 'bytes')
+                is_recreated = file in ('lock', 'lock.holder', 'store.lock', 'reserve') or file.endswith(('-shm', '.tmp')) or folder.endswith('/tls')
+                if not is_recreated:
+                    archive.write(path, os.path.relpath(path, data))
+    with open(f'{FOLDER}/{name}.json', 'w') as expected:
+        json.dump(store.expected, expected, indent=1, ensure_ascii=False)
+        expected.write('\n')
+    print(KIND, name, os.path.getsize(f'{FOLDER}/{name}.zip'), 'bytes')
 
 
-make('stopped', is_killed=False)
-make('killed', is_killed=True)
+def make_embedded(data, engine):
+    killed = temporary_directory()
+    server = Server(killed, QUEUE | {'metadata.engine': engine}).ready()
+    store = fill()
+    # An open download delays garbage collection, so the garbage is still queued when the process dies.
+    store.put_parts('plain', 'read', [5 << 20])
+    download = store.s3.get_object(Bucket='plain', Key='read')['Body']
+    download.read(1)
+    for key, size in ('gone-inline', 100), ('gone-pack', 8000), ('gone-file', 20000):
+        store.put('plain', key, size)
+        store.s3.delete_object(Bucket='plain', Key=key)
+    store.s3.delete_object(Bucket='plain', Key='read')
+    server.stop(signal.SIGKILL)
+    save('killed', killed, store)
+    return populate(data, {'metadata.engine': engine})
+
+
+def make_gateway(data, settings):
+    upstream = Server(f'{data}/upstream', {'server.buckets': 'blobs'}, UPSTREAM_PORT).ready()
+    if settings.get('storage.aws.naming') == 'key':
+        s3 = boto3.client('s3', endpoint_url=GATEWAY['storage.aws.endpoint_url'], **KEYS)
+        s3.put_bucket_versioning(Bucket='blobs', VersioningConfiguration={'Status': 'Enabled'})
+    store = populate(data, GATEWAY | settings)
+    upstream.stop()
+    return store
+
+
+def make_postgres(data):
+    database = temporary_directory()
+    # PostgreSQL does not run as root.
+    user = 'postgres' if os.getuid() == 0 else None
+    if user:
+        shutil.chown(database, user)
+
+    def postgres(program, *arguments):
+        return subprocess.check_output([max(glob.glob(f'/usr/lib/postgresql/*/bin/{program}')), *arguments], cwd=database, user=user, text=True)
+
+    postgres('initdb', '-D', 'db', '-U', 'bleep', '-A', 'trust', '-E', 'UTF8', '--locale=C', '--no-sync')
+    postgres('pg_ctl', '-D', 'db', '-l', 'log', '-o', f'-h 127.0.0.1 -p {POSTGRES_PORT} -k {database}', 'start')
+    atexit.register(postgres, 'pg_ctl', '-D', 'db', 'stop')
+    os.environ['BLEEPSTORE_ROOT_KEY'] = 'a' * 64
+    store = make_gateway(data, {
+        'metadata.engine': 'postgres', 'metadata.postgres.schema': 'format_fixture',
+        'metadata.postgres.connection_string': f'Host=127.0.0.1;Port={POSTGRES_PORT};Username=bleep;Database=postgres'})
+    dump = postgres('pg_dump', '-h', '127.0.0.1', '-p', str(POSTGRES_PORT), '-U', 'bleep', '--inserts', '--no-owner', '-n', 'format_fixture', 'postgres')
+    with open(f'{data}/dump.sql', 'w') as file:
+        # Comments, psql commands and session settings depend on the PostgreSQL version.
+        file.writelines(line for line in dump.splitlines(True) if not line.startswith(('--', '\\', 'SET ', 'SELECT ', '\n')))
+    return store
+
+
+def make_cluster(data):
+    settings = QUEUE | {'cluster.enabled': 'true', 'cluster.secret': 's' * 32, 'cluster.bind_addr': '127.0.0.1', 'cluster.data_dir': 'cluster'}
+    for n, port in enumerate(PEER_PORTS):
+        settings |= {f'cluster.peers.{n}.id': f'n{n}', f'cluster.peers.{n}.addr': f'127.0.0.1:{port}'}
+    nodes = [Server(f'{data}/n{n}', settings | {'cluster.node_id': f'n{n}'}, PORT + n) for n in range(len(PEER_PORTS))]
+    for node in nodes:
+        node.ready()
+    store = fill()
+    for node in nodes:
+        node.stop()
+    # etcd preallocates 64 MB per WAL file. Keep the records and a few pages of zeros.
+    for path in glob.glob(f'{data}/*/cluster/etcd/member/wal/*.wal'):
+        with open(path, 'r+b') as wal:
+            wal.truncate((len(wal.read().rstrip(b'\0')) // 4096 + 4) * 4096)
+    return store
+
+
+def make_backup(data):
+    """Takes two snapshots. The second is incremental."""
+    source, store = temporary_directory(), Store()
+    for steps in [fill_plain], [fill_versions, fill_documents, fill_identities]:
+        server = Server(source, QUEUE).ready()
+        for step in steps:
+            step(store)
+        server.stop()
+        run(source, 'backup', f'{data}/backup', '--with-root-key')
+    return store
+
+
+def make_export(data):
+    store = populate(data, {})
+    run(data, 'meta', 'export', 'export.json', '--include-credentials')
+    shutil.rmtree(f'{data}/metadata')
+    return store
+
+
+KINDS = {
+    'sqlite': lambda data: make_embedded(data, 'sqlite'),
+    'journal': lambda data: make_embedded(data, 'local'),
+    'sqlite-storage': lambda data: populate(data, {'storage.backend': 'sqlite', 'storage.sqlite.path': 'blobs.db'}),
+    'gateway': lambda data: make_gateway(data, {'storage.aws.naming': 'key'}),
+    'postgres': make_postgres,
+    'cluster': make_cluster,
+    'backup': make_backup,
+    'export': make_export,
+}
+if KIND not in KINDS:
+    raise SystemExit(__doc__)
+directory = temporary_directory()
+save('stopped', directory, KINDS[KIND](directory))
