@@ -3,6 +3,8 @@ namespace BleepStore.Metadata.Sqlite;
 /// <summary>Where the engine <c>sqlite</c> keeps its files, and its bounds.</summary>
 public sealed record SqliteMetadataOptions
 {
+    internal const long DefaultReserveBytes = 64L << 20;
+
     /// <summary>Directory of the database, its journal, lock and reserve; made with mode 0700 where it is missing.</summary>
     public required string Path { get; init; }
 
@@ -19,7 +21,7 @@ public sealed record SqliteMetadataOptions
     public long QueueBytesLimit { get; init; } = 64L << 20;
 
     /// <summary>Size in bytes of the file that is given up at the first out-of-space error so that deletes still run; 0 for none.</summary>
-    public long ReserveBytes { get; init; } = 64L << 20;
+    public long ReserveBytes { get; init; } = DefaultReserveBytes;
 
     /// <summary>Bytes of journal after which it is folded into the database; also what the journal file keeps between folds.</summary>
     public long JournalSoftLimitBytes { get; init; } = 8L << 20;

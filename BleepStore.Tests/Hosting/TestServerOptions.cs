@@ -92,6 +92,7 @@ public sealed class TestServerOptions
         Variables = Variables,
         Time = Time,
         CrashPoints = CrashPoints,
+        MetadataReserveBytes = 64 << 10,
         ConfigureServices = ConfigureServices,
         ConfigureLogging = logging => logging.SetMinimumLevel(LogLevel.Debug).AddProvider(Log),
     };

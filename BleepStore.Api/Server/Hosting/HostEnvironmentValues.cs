@@ -1,6 +1,7 @@
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.RootKeys;
 using BleepStore.Cluster;
+using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Hosting;
@@ -14,6 +15,9 @@ internal sealed record HostEnvironmentValues
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     public ICrashPoints CrashPoints { get; init; } = NoCrashPoints.Instance;
+
+    /// <summary>The disk space that the SQLite engine reserves so that deletes work on a full disk.</summary>
+    public long MetadataReserveBytes { get; init; } = SqliteMetadataOptions.DefaultReserveBytes;
 
     /// <summary>The interactive terminal for the startup banner, or null to use the log.</summary>
     public TextWriter? Terminal { get; init; }

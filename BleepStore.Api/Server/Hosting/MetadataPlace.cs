@@ -14,7 +14,6 @@ using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Api.Server.Hosting;
@@ -38,7 +37,7 @@ internal static class MetadataPlace
     public static async ValueTask<IMetadataStore> OpenAsync(
         MetadataOptions options, HostEnvironmentValues environment, bool isReadOnly, CancellationToken cancellationToken, string? newStoreId = null, ClusterNode? node = null) => options.Engine switch
         {
-            MetadataEngine.Sqlite => OpenSqlite(options, environment.CrashPoints, isReadOnly, newStoreId),
+            MetadataEngine.Sqlite => OpenSqlite(options, environment, isReadOnly, newStoreId),
             MetadataEngine.Memory => new MemoryMetadataStore(),
             _ => await SharedMetadataStore.OpenAsync(
                 await (options.Etcd.Cluster is null ? WhenStarted : WhenClusterIsThere).ReadAsync(token => OpenRowsAsync(options, environment, node, token), cancellationToken),
@@ -61,15 +60,16 @@ internal static class MetadataPlace
             _ => throw new ArgumentOutOfRangeException(nameof(options), options.Engine, "Unsupported metadata engine."),
         };
 
-    private static SqliteMetadataStore OpenSqlite(MetadataOptions options, ICrashPoints crashPoints, bool isReadOnly, string? newStoreId) => new(
+    private static SqliteMetadataStore OpenSqlite(MetadataOptions options, HostEnvironmentValues environment, bool isReadOnly, string? newStoreId) => new(
         new SqliteMetadataOptions
         {
             Path = Path.GetDirectoryName(Path.GetFullPath(options.SqlitePath)) ?? "/",
             FileName = Path.GetFileName(options.SqlitePath),
             IsReadOnly = isReadOnly,
             NewStoreId = newStoreId,
+            ReserveBytes = environment.MetadataReserveBytes,
         },
-        crashPoints.Hit,
+        environment.CrashPoints.Hit,
         ProcessFatalErrors.Instance.End);
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns its rows.")]
