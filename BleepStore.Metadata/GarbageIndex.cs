@@ -3,12 +3,12 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Answers whether something waits to be collected, which is as good as an owner. Reads the garbage that it has not read yet when it does
-/// not know, which is rare. What once was garbage never comes back, so a yes stays true.
+/// Checks whether a blob is queued for garbage collection, in which case it is not an orphan. New garbage rows are loaded on a cache miss. Garbage
+/// never becomes live again, so positive results stay valid.
 /// </summary>
 internal sealed class GarbageIndex(IMetadataStore metadata)
 {
-    // Read in pages: one long read would keep the journal of a live server from beginning anew.
+    // Read in pages, because a long read transaction would block WAL checkpoints on a running server.
     private const int Page = 1000;
 
     private readonly HashSet<UInt128> _blobs = [];
@@ -17,14 +17,14 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
     private readonly HashSet<long> _buckets = [];
     private (long Sequence, int Ordinal)? _read;
 
-    /// <summary>Deleted buckets whose uploads were not turned into garbage of their own yet.</summary>
+    /// <summary>Returns deleted buckets whose open uploads are not yet queued as garbage.</summary>
     public async ValueTask<IReadOnlyCollection<long>> BucketsAsync(CancellationToken cancellationToken)
     {
         await RefreshAsync(cancellationToken);
         return _buckets;
     }
 
-    /// <summary>True when the blob waits to be collected, or the upload that it is a part of.</summary>
+    /// <summary>Returns whether the blob or its upload is queued for collection.</summary>
     public async ValueTask<bool> HoldsAsync(UInt128 blob, string? uploadId, CancellationToken cancellationToken)
     {
         if (Knows(blob, uploadId))
@@ -36,12 +36,12 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
         return Knows(blob, uploadId);
     }
 
-    /// <summary>True when the blob waits to be collected; false for a part that its object has, whatever becomes of the others of its upload.</summary>
+    /// <summary>Returns whether the blob is queued for collection, excluding parts that a completed object still uses.</summary>
     public async ValueTask<bool> HoldsAsync(BlobOwner owner, CancellationToken cancellationToken)
         => await HoldsAsync(owner.BlobId, owner.UploadId, cancellationToken)
             && (_blobs.Contains(owner.BlobId) || _uploads.Contains(owner.UploadId!) || !(await FindListedPartsAsync(metadata, owner.UploadId!, cancellationToken)).Contains(owner.PartNumber));
 
-    /// <summary>Numbers of the parts that a completed upload lists: its object has them.</summary>
+    /// <summary>Returns the part numbers in a completed upload's manifest.</summary>
     public static async ValueTask<IReadOnlySet<int>> FindListedPartsAsync(IMetadataStore metadata, string uploadId, CancellationToken cancellationToken)
     {
         var listed = new HashSet<int>();
@@ -59,7 +59,7 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
     {
         for (var count = Page; count == Page;)
         {
-            // Whatever its sequence: a query may see a commit that is not published yet, and the doubt came from one.
+            // Use no upper bound: the caller may have observed a commit that is not yet published.
             var page = await metadata.ReadGarbageAsync(_read, long.MaxValue, Page, cancellationToken);
             foreach (var entry in page)
             {

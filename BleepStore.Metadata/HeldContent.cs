@@ -4,43 +4,43 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// The bytes that a reader will still read, by what the store names them: single blobs, inline ones too; all parts of a completed upload with its
-/// manifest; or whatever blobs a condition is true for, which costs the same however many they are.
+/// The data that a reader pins against garbage collection: individual blobs (including inline bodies), completed uploads with their manifests, or any
+/// number of blobs that match a predicate.
 /// </summary>
 public sealed record HeldContent
 {
-    /// <summary>Nothing at all.</summary>
+    /// <summary>Pins nothing.</summary>
     public static readonly HeldContent None = new();
 
-    /// <summary>Blobs, each with the row that names it where it is a part.</summary>
+    /// <summary>The pinned blobs. Pinning a part's blob also pins its part row.</summary>
     public ImmutableArray<UInt128> Blobs { get; init; } = [];
 
-    /// <summary>Completed uploads whose parts are an object's bytes.</summary>
+    /// <summary>The completed uploads whose parts are pinned.</summary>
     public ImmutableArray<string> Uploads { get; init; } = [];
 
     /// <summary>
-    /// True for the ids of further blobs: a range, or a set of millions. Asked now and then, on any thread, about blobs that were dropped after the reader
-    /// entered; it may turn false for a blob at any time, and so let go of it, and never true again. Null for no others.
+    /// An optional predicate that pins additional blobs. It may be called on any thread, for blobs deleted after the reader registered. Once it
+    /// returns false for a blob, it must never return true for that blob.
     /// </summary>
     public Func<UInt128, bool>? Others { get; init; }
 
-    /// <summary>All bytes of an object version.</summary>
+    /// <summary>Pins the data of an object version.</summary>
     public static HeldContent Of(ObjectRecord record)
         => record.UploadId is { } uploadId ? new HeldContent { Uploads = [uploadId] } : Of(record.Segments);
 
-    /// <summary>All bytes of several object versions.</summary>
+    /// <summary>Pins the data of several object versions.</summary>
     public static HeldContent Of(IReadOnlyCollection<ObjectRecord> records) => new()
     {
         Blobs = [.. records.SelectMany(record => record.Segments).Select(segment => segment.BlobId)],
         Uploads = [.. records.Select(record => record.UploadId).OfType<string>()],
     };
 
-    /// <summary>The bytes of segments.</summary>
+    /// <summary>Pins the data of the given segments.</summary>
     public static HeldContent Of(ImmutableArray<Segment> segments)
         => segments is [var only] ? new HeldContent { Blobs = [only.BlobId] } : new HeldContent { Blobs = [.. segments.Select(segment => segment.BlobId)] };
 }
 
-/// <summary>What all readers together held at one moment: see <see cref="ReaderRegistry.Held"/>.</summary>
+/// <summary>A snapshot of the content pinned by all readers. See <see cref="ReaderRegistry.Held"/>.</summary>
 public sealed class HeldContents
 {
     internal static readonly HeldContents None = new();
@@ -49,16 +49,16 @@ public sealed class HeldContents
     private readonly HashSet<string> _uploads = new(StringComparer.Ordinal);
     private readonly List<(Func<UInt128, bool> Others, long Since)> _conditions = [];
 
-    /// <summary>True when a reader names just these bytes: it lets go of them when its answer is sent.</summary>
+    /// <summary>Returns whether a reader has pinned this entry explicitly. Such a pin lasts until its response is sent.</summary>
     public bool Names(GarbageEntry entry) => entry.Kind switch
     {
         GarbageKind.Segment => _blobs.Contains(entry.Segment!.BlobId),
-        // Parts that the object does not list are read by nobody who reads the object.
+        // UnlistedParts entries are never pinned, because they are not part of the object.
         GarbageKind.Upload => _uploads.Contains(entry.UploadId!),
         _ => false,
     };
 
-    /// <summary>True when a reader holds the blob, by name or among others.</summary>
+    /// <summary>Returns whether a blob is pinned, either explicitly or by a predicate.</summary>
     /// <param name="blobId">The blob.</param>
     /// <param name="droppedAt">Sequence of the command that made it garbage.</param>
     public bool Holds(UInt128 blobId, long droppedAt)

@@ -4,21 +4,20 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// The rows a command reads and changes while it is applied: what an engine has to provide, and all that it has to. Used by one thread;
-/// reads see the
-/// transaction's own writes. A command that refuses has written nothing.
+/// The row operations that an engine provides to commands. A transaction is used by one thread and reads its own writes. A rejected command must not
+/// write anything.
 /// </summary>
 public interface IMetadataTransaction
 {
-    private const string NoDeadLetters = "This engine keeps no dead letters.";
+    private const string NoDeadLetters = "This metadata engine does not support dead letters.";
 
-    /// <summary>Sequence of the command being applied. A command that wrote nothing uses none up.</summary>
+    /// <summary>The current command's sequence number. It is consumed only if the command writes.</summary>
     long Sequence { get; }
 
-    /// <summary>The next order: the command's time in 100 ns, or one more than the last order where that is larger.</summary>
+    /// <summary>Allocates a strictly increasing order: the command time in ticks or the previous order plus one, whichever is greater.</summary>
     long NextOrder(DateTimeOffset time);
 
-    /// <summary>The next bucket id, never given before.</summary>
+    /// <summary>Allocates a unique bucket id.</summary>
     long NextBucketId();
 
     BucketRecord? FindBucket(string name);
@@ -31,17 +30,17 @@ public interface IMetadataTransaction
     /// <summary>True when the bucket has an object, a version or a delete marker.</summary>
     bool HasObjects(long bucketId);
 
-    /// <summary>Adds current objects, and bytes of versions of any age.</summary>
+    /// <summary>Adjusts a bucket's count of current objects and the total size of all its versions.</summary>
     void AddToCounters(long bucketId, long objects, long bytes);
 
-    /// <summary>The current version of a key that is not a delete marker.</summary>
+    /// <summary>Finds a key's current object, which is never a delete marker.</summary>
     ObjectRecord? FindObject(long bucketId, string key);
 
     void PutObject(long bucketId, ObjectRecord record);
 
     void DeleteObject(long bucketId, string key);
 
-    /// <summary>A noncurrent version or delete marker by its id; the current object is not among them.</summary>
+    /// <summary>Finds a noncurrent version or delete marker by version id. Does not search the current object.</summary>
     ObjectRecord? FindVersion(long bucketId, string key, string versionId);
 
     /// <summary>A noncurrent version or delete marker by its order.</summary>
@@ -50,7 +49,7 @@ public interface IMetadataTransaction
     /// <summary>The newest noncurrent version or delete marker of a key.</summary>
     ObjectRecord? FindNewestVersion(long bucketId, string key);
 
-    /// <summary>How many noncurrent versions and delete markers of a key are newer than an order; no more than <paramref name="limit"/> are counted.</summary>
+    /// <summary>Counts a key's noncurrent versions and delete markers with a higher order, up to <paramref name="limit"/>.</summary>
     int CountNewerVersions(long bucketId, string key, long order, int limit);
 
     /// <summary>Inserts a noncurrent version or delete marker, or replaces the one of the same order.</summary>
@@ -67,7 +66,7 @@ public interface IMetadataTransaction
 
     PartRecord? FindPart(string uploadId, int partNumber);
 
-    /// <summary>Parts in order of number.</summary>
+    /// <summary>Lists parts in part number order.</summary>
     IEnumerable<PartRecord> ListParts(string uploadId, int after);
 
     /// <summary>Inserts or replaces a part; its time becomes the upload's last activity.</summary>
@@ -83,17 +82,17 @@ public interface IMetadataTransaction
 
     void PutCompletedUpload(CompletedUploadRecord completed);
 
-    /// <summary>Forgets up to <paramref name="limit"/> remembered answers from before <paramref name="before"/>.</summary>
+    /// <summary>Deletes up to <paramref name="limit"/> completed upload results older than <paramref name="before"/>.</summary>
     void ForgetCompletedUploads(DateTimeOffset before, int limit);
 
     RememberedOperation? FindOperation(ReadOnlyMemory<byte> id);
 
     void PutOperation(RememberedOperation operation);
 
-    /// <summary>Forgets up to <paramref name="limit"/> remembered operations with an order below <paramref name="before"/>.</summary>
+    /// <summary>Deletes up to <paramref name="limit"/> operation records with an order below <paramref name="before"/>.</summary>
     void ForgetOperations(long before, int limit);
 
-    /// <summary>Remembered operations from an order on, in that order.</summary>
+    /// <summary>Lists operation records in ascending order, starting at <paramref name="from"/>.</summary>
     IReadOnlyList<RememberedOperation> ListOperations(long from, int limit) => [];
 
     /// <summary>Open uploads of a bucket, at most <paramref name="limit"/>.</summary>
@@ -105,23 +104,23 @@ public interface IMetadataTransaction
 
     void DeleteBlobOwner(UInt128 blobId);
 
-    /// <summary>Keeps the bytes of an inline segment under its blob id.</summary>
+    /// <summary>Stores an inline body under its blob id.</summary>
     void PutInlineBody(UInt128 blobId, ReadOnlyMemory<byte> body);
 
-    /// <summary>Drops the bytes of an inline segment; nothing happens where the blob has none.</summary>
+    /// <summary>Deletes an inline body if it exists.</summary>
     void DeleteInlineBody(UInt128 blobId);
 
-    /// <summary>Adds a garbage row of this command; the ordinal is assigned.</summary>
+    /// <summary>Adds a garbage row with this command's sequence and the next ordinal.</summary>
     void AddGarbage(GarbageKind kind, Segment? segment = null, string? uploadId = null, long bucketId = 0);
 
     void DeleteGarbage(long sequence, int ordinal);
 
-    /// <summary>Adds an outbox row of this command; the ordinal is assigned.</summary>
+    /// <summary>Adds an outbox row with this command's sequence and the next ordinal.</summary>
     void AddEvent(EventIntent intent, string bucket, string key, long order, string versionId, long size, string eTag);
 
     void DeleteEvent(long sequence, int ordinal);
 
-    /// <summary>Deletes many events; one that is gone already is no error.</summary>
+    /// <summary>Deletes events, ignoring any that do not exist.</summary>
     void DeleteEvents(ImmutableArray<(long Sequence, int Ordinal)> events)
     {
         foreach (var (sequence, ordinal) in events)
@@ -130,13 +129,13 @@ public interface IMetadataTransaction
         }
     }
 
-    /// <summary>An event that waits, or null.</summary>
+    /// <summary>Finds a pending event.</summary>
     OutboxEvent? FindEvent(long sequence, int ordinal) => throw new NotSupportedException(NoDeadLetters);
 
-    /// <summary>Puts an event back into its place in the outbox.</summary>
+    /// <summary>Reinserts an event at its original outbox position.</summary>
     void PutEvent(OutboxEvent row) => throw new NotSupportedException(NoDeadLetters);
 
-    /// <summary>A dead letter by the place that its event had in the outbox, or null.</summary>
+    /// <summary>Finds a dead letter by its original outbox position.</summary>
     DeadLetter? FindDeadLetter(long sequence, int ordinal) => throw new NotSupportedException(NoDeadLetters);
 
     void PutDeadLetter(DeadLetter letter) => throw new NotSupportedException(NoDeadLetters);
@@ -153,13 +152,12 @@ public interface IMetadataTransaction
 
     void DeleteCredential(string accessKey);
 
-    /// <summary>The identity of that name, whatever the case of its letters.</summary>
+    /// <summary>Finds an identity by name, ignoring case.</summary>
     IdentityRecord? FindIdentity(string accountId, IdentityKind kind, string name);
 
-    /// <summary>Identities of a kind in order of their name in lower case; the command may change them while it reads on.</summary>
+    /// <summary>Lists identities of one kind by lowercase name. The caller may modify identities while iterating.</summary>
     IReadOnlyList<IdentityRecord> ListIdentities(string accountId, IdentityKind kind);
 
-    /// <summary>How many identities of a kind an account has.</summary>
     int CountIdentities(string accountId, IdentityKind kind);
 
     /// <summary>Inserts or replaces by account, kind and name.</summary>
@@ -167,7 +165,7 @@ public interface IMetadataTransaction
 
     void DeleteIdentity(string accountId, IdentityKind kind, string name);
 
-    /// <summary>The key of the store of that number, wrapped.</summary>
+    /// <summary>Finds a wrapped store key.</summary>
     ReadOnlyMemory<byte>? FindStoreKey(int id);
 
     /// <summary>Inserts or replaces by number.</summary>
@@ -179,10 +177,10 @@ public interface IMetadataTransaction
     /// <summary>Sets a store property. A null value deletes it.</summary>
     void PutProperty(string name, string? value) => throw new NotSupportedException("This metadata engine does not support store properties.");
 
-    /// <summary>Keeps the one place of the lifecycle pass; null removes it.</summary>
+    /// <summary>Saves the lifecycle checkpoint, or deletes it if null.</summary>
     void PutLifecyclePlace(LifecyclePlace? place);
 
-    /// <summary>The servers that use the store together; none where one process has it alone.</summary>
+    /// <summary>Lists the registered servers. Empty unless the store is shared.</summary>
     IReadOnlyList<ServerRecord> ListServers() => [];
 
     /// <summary>Inserts or replaces by boot.</summary>
@@ -199,10 +197,12 @@ public interface IMetadataTransaction
     void PutBoot(BootRecord boot);
 }
 
-/// <summary>The remembered answer of a conditional write, so that a client's retry of its own success gets the first answer.</summary>
+/// <summary>An idempotency record that lets a retried conditional write return its original result.</summary>
 /// <param name="Id">Hash of access key, operation, bucket id, key and invocation id.</param>
-/// <param name="Fingerprint">Hash of payload digest and conditions; another fingerprint is a new request. Of a write that waits, the write itself.</param>
+/// <param name="Fingerprint">
+/// A hash of the payload digest and conditions; a different hash means a new request. For a queued write, the serialized command.
+/// </param>
 /// <param name="Order">Order of the write.</param>
-/// <param name="Outcome">What was answered.</param>
+/// <param name="Outcome">The original result.</param>
 public sealed record RememberedOperation(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Fingerprint, long Order,
     Commands.WriteOutcome Outcome);

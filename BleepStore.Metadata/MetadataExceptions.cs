@@ -1,12 +1,12 @@
 namespace BleepStore.Metadata;
 
-/// <summary>There is no room for the command's rows; it was not applied. S3's 507.</summary>
+/// <summary>Thrown when the metadata store is out of space. The command was not applied. Maps to HTTP 507.</summary>
 public sealed class MetadataFullException(string message, Exception? innerException = null) : IOException(message, innerException);
 
-/// <summary>More commands wait than the engine queues; this one was not applied. S3's SlowDown.</summary>
+/// <summary>Thrown when the metadata engine is overloaded. The command was not applied. Maps to the S3 SlowDown error.</summary>
 public sealed class MetadataBusyException(string message) : IOException(message);
 
-/// <summary>The engine failed.</summary>
+/// <summary>Thrown when the metadata engine fails or is unreachable.</summary>
 /// <param name="message">What failed.</param>
 /// <param name="outcomeUnknown">True when the command may have been applied: its blobs must not be deleted by the caller.</param>
 /// <param name="innerException">The engine's error.</param>
@@ -22,5 +22,5 @@ public sealed class MetadataUnavailableException(string message, bool outcomeUnk
     internal static MetadataUnavailableException ReadOnly() => new("The metadata store is read-only.", outcomeUnknown: false) { IsReadOnly = true };
 }
 
-/// <summary>The data was written by a newer release, or is not ours; the start stops with this sentence.</summary>
+/// <summary>Thrown when metadata is corrupt, unrecognized or from a newer release. At startup, the server prints the message and exits.</summary>
 public sealed class MetadataFormatException(string message) : Exception(message);

@@ -1,14 +1,14 @@
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Whether what is read now may be a little old. It holds for the work that sets it and all that this calls. Engines that have a copy on this machine then read that,
-/// also while no majority of machines can be reached; all others read as ever.
+/// Controls whether the current async flow accepts stale reads. If it does, engines with a local replica read from that replica, even without a
+/// quorum. Other engines ignore the setting.
 /// </summary>
 public static class ReadConsistency
 {
     private static readonly AsyncLocal<bool> Local = new();
 
-    /// <summary>True where this machine's copy will do.</summary>
+    /// <summary>Whether reads may be served from this node's replica.</summary>
     public static bool IsLocal
     {
         get => Local.Value;

@@ -5,25 +5,22 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Knows what is being read, so that the collector takes no bytes from under a reader. No clocks.
+/// Tracks active readers so that garbage collection never deletes data in use. It relies on sequence numbers, not clocks.
 /// <para>
-/// A reader does three steps: it <see cref="Enter"/>s with the published sequence before its first query, which holds everything that is dropped from
-/// then on; it looks up records; and before it waits for a client, a disk or another machine, it says by <see cref="Registration.KeepOnly"/> what it will
-/// still read. From there on it holds that alone, for as long as it likes.
+/// A reader calls <see cref="Enter"/> with the published sequence before its first query, which pins everything deleted after that
+/// sequence. It then looks up its records. Before any slow I/O, it calls <see cref="Registration.KeepOnly"/> to narrow the pin to the
+/// content it needs. It may keep that pin indefinitely.
 /// </para>
 /// <para>
-/// The collector does three steps, too, in this order: it reads the published sequence, asks for the <see cref="Oldest"/> one, and then for what is
-/// <see cref="Held"/>. Garbage up to the oldest sequence that nobody holds is free. Why no reader loses a byte: let a command of sequence S have dropped a
-/// blob that a reader found. The reader entered with a sequence below S, for queries are never older than what was published when they began. If it
-/// is registered with that sequence while the collector asks for the oldest, S is not free. If it enters later, its queries begin after the collector read
-/// a published sequence of at least S, and find no such blob. If it has left its sequence by then, it had named the blob before, and the collector, who
-/// asks for what is held afterwards, finds it held. So what is free once stays free: nobody can begin to read it.
+/// The collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. Unpinned garbage up to
+/// the oldest sequence is safe to delete. To see why, consider a blob deleted at sequence S. Any reader that found it entered below S. If that
+/// reader still pins its sequence, the oldest sequence is below S. If it has narrowed its pin, it published its content first, so the collector
+/// sees the blob as held. A reader that enters after the collector's check sees sequence S or later and cannot find the blob.
 /// </para>
 /// <para>
-/// A backup is a reader that takes its time: enter; <see cref="Registration.KeepOnly"/> all blobs (<see cref="HeldContent.Others"/> that is always true) while the
-/// snapshot of the metadata is made and read; then the set or range of those that have to be copied, from which each goes when it is. What was dropped
-/// before it entered (it is garbage in the snapshot too, and need not be copied), written after its snapshot, or copied already is collected meanwhile.
-/// However many they are, the registry keeps no list of them.
+/// A backup is a long-running reader. It pins all blobs with a <see cref="HeldContent.Others"/> predicate while it reads the metadata
+/// snapshot, then only the blobs it has yet to copy. Blobs deleted before it entered, written after its snapshot, or already copied can still be
+/// collected. The registry's memory use does not depend on the number of blobs that a predicate pins.
 /// </para>
 /// </summary>
 public sealed class ReaderRegistry
@@ -33,10 +30,10 @@ public sealed class ReaderRegistry
     private readonly ConcurrentDictionary<long, Registration> _readers = new();
     private long _lastId;
 
-    /// <summary>What the other servers of a shared store read, as they last told; null where there are none, and never older than their readers are.</summary>
+    /// <summary>The pins that other servers reported in their latest heartbeats, or null if the store is not shared.</summary>
     public ReadersElsewhere? Elsewhere { get; set; }
 
-    /// <summary>Registers a reader of states from <paramref name="publishedSequence"/> on; dispose when its last byte is read.</summary>
+    /// <summary>Registers a reader at <paramref name="publishedSequence"/>. Dispose the registration when the read is complete.</summary>
     public Registration Enter(long publishedSequence)
     {
         var id = Interlocked.Increment(ref _lastId);
@@ -46,12 +43,12 @@ public sealed class ReaderRegistry
     }
 
     /// <summary>
-    /// The smallest sequence a reader is registered with, or <paramref name="published"/> where that is smaller: garbage up to it is
-    /// free but for what is <see cref="Held"/>.
+    /// Returns the lowest sequence pinned on any server, capped at <paramref name="published"/>. Garbage up to that sequence can be deleted unless it
+    /// is <see cref="Held"/>.
     /// </summary>
     public long Oldest(long published) => Elsewhere is { } elsewhere ? Math.Min(OldestHere(published), elsewhere.Oldest) : OldestHere(published);
 
-    /// <summary>The same for the readers of this process alone.</summary>
+    /// <summary>Returns the lowest sequence pinned in this process, capped at <paramref name="published"/>.</summary>
     public long OldestHere(long published)
     {
         var oldest = published;
@@ -63,7 +60,7 @@ public sealed class ReaderRegistry
         return oldest;
     }
 
-    /// <summary>What readers hold that have named it. Ask after <see cref="Oldest"/>: what was free of both then stays free.</summary>
+    /// <summary>Returns the content that readers have pinned. Call this after <see cref="Oldest"/>.</summary>
     public HeldContents Held()
     {
         HeldContents? held = null;
@@ -84,8 +81,8 @@ public sealed class ReaderRegistry
     }
 
     /// <summary>
-    /// What readers of this process hold by name, for other processes; ask after <see cref="OldestHere"/>. Where it is too much to tell, or is held by a condition, the
-    /// sequence from which on those readers hold it is told in its place.
+    /// Returns this process's pins for a heartbeat. Call this after <see cref="OldestHere"/>. A reader that uses a predicate or has too many pins to
+    /// list lowers <paramref name="oldest"/> to its starting sequence instead.
     /// </summary>
     public (ImmutableArray<UInt128> Blobs, ImmutableArray<string> Uploads) NamedHere(ref long oldest)
     {
@@ -110,7 +107,7 @@ public sealed class ReaderRegistry
         return (blobs.DrainToImmutable(), uploads.DrainToImmutable());
     }
 
-    /// <summary>A reader's registration; ends when disposed, once. Its members are for one thread at a time.</summary>
+    /// <summary>A reader's registration, which ends on disposal. Not thread-safe.</summary>
     public sealed class Registration : IDisposable
     {
         private readonly ReaderRegistry _registry;
@@ -125,17 +122,16 @@ public sealed class ReaderRegistry
             (Since, _sequence) = (sequence, sequence);
         }
 
-        /// <summary>The sequence it entered with.</summary>
+        /// <summary>The sequence at which the reader registered.</summary>
         internal long Since { get; }
 
-        /// <summary>The sequence from which on it holds everything; the largest number once it named what it holds.</summary>
+        /// <summary>All later deletions are pinned. Becomes <see cref="long.MaxValue"/> once the reader narrows its pin.</summary>
         internal long Sequence => Volatile.Read(ref _sequence);
 
         internal HeldContent? Content => Volatile.Read(ref _content);
 
         /// <summary>
-        /// Holds this from now on and nothing else. May be said again with less of it. More than before may be named only where somebody else holds it, or
-        /// the first time.
+        /// Narrows the pin to the given content. Later calls may narrow it further, but may add content only if another reader has it pinned.
         /// </summary>
         public void KeepOnly(HeldContent content)
         {
@@ -145,7 +141,7 @@ public sealed class ReaderRegistry
                 return;
             }
 
-            // In this order: the collector looks at the sequences first.
+            // Publish the content before releasing the sequence, because the collector reads them in the opposite order.
             Volatile.Write(ref _content, content);
             Volatile.Write(ref _sequence, long.MaxValue);
         }
@@ -155,11 +151,11 @@ public sealed class ReaderRegistry
     }
 }
 
-/// <summary>What other servers read of a shared store.</summary>
-/// <param name="AsOf">Who joined later reads nothing that was dropped up to this sequence.</param>
+/// <summary>The read pins of the other servers in a shared store.</summary>
+/// <param name="AsOf">The sequence of the server list. Servers that join later cannot read data deleted up to this point.</param>
 /// <param name="Servers">The other servers.</param>
 public sealed record ReadersElsewhere(long AsOf, ImmutableArray<ServerRecord> Servers)
 {
-    /// <summary>Garbage up to this sequence is read by none of them, but for what they hold by name.</summary>
+    /// <summary>The sequence up to which the other servers need no garbage except what they have explicitly pinned.</summary>
     public long Oldest => Servers.Aggregate(AsOf, static (oldest, server) => Math.Min(oldest, server.OldestSequence));
 }

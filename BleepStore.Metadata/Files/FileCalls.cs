@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace BleepStore.Metadata.Files;
 
-/// <summary>The system calls for files that .NET has no name for.</summary>
+/// <summary>File system calls that .NET does not expose.</summary>
 internal static partial class FileCalls
 {
     private const int NoSpace = 28;
@@ -19,24 +19,24 @@ internal static partial class FileCalls
     private const uint BasicFields = 0x7ff;
     private const int BlockSize = 512;
 
-    // Found through the program, so that a library under it (LD_PRELOAD) sees these calls of the process as it sees SQLite's.
+    // Resolve symbols through the main program so that LD_PRELOAD can intercept these calls, as it does SQLite's.
     static FileCalls() => NativeLibrary.SetDllImportResolver(
         typeof(FileCalls).Assembly, static (name, _, _) => name == "libc" ? NativeLibrary.GetMainProgramHandle() : 0);
 
-    /// <summary>True for .NET's exception when there is no room: it carries the system's error number as its HResult.</summary>
+    /// <summary>Checks for a disk-full or quota error. .NET stores the system error number in HResult.</summary>
     public static bool IsFull(IOException error)
         => error.HResult is NoSpace or WindowsDiskFull || (error.HResult == QuotaExceeded && OperatingSystem.IsLinux());
 
-    /// <summary>Makes the names in a directory durable.</summary>
+    /// <summary>Makes a directory's entries durable.</summary>
     public static void SyncDirectory(string path)
     {
         if (!TrySyncDirectory(path))
         {
-            throw new IOException($"{path} cannot be opened to be synced (error {Marshal.GetLastPInvokeError()}).");
+            throw new IOException($"Failed to open {path} for syncing (error {Marshal.GetLastPInvokeError()}).");
         }
     }
 
-    /// <summary>Makes what was written to a file durable. .NET's own call passes over some errors.</summary>
+    /// <summary>Calls fsync directly, because .NET's flush ignores some errors.</summary>
     public static void SyncFile(SafeFileHandle file, string path)
     {
         if (OperatingSystem.IsWindows())
@@ -45,11 +45,11 @@ internal static partial class FileCalls
         }
         else if (SyncData(file) != 0)
         {
-            throw new IOException($"{path} cannot be synced (error {Marshal.GetLastPInvokeError()}).");
+            throw new IOException($"Failed to sync {path} (error {Marshal.GetLastPInvokeError()}).");
         }
     }
 
-    /// <summary>False where this process may not read the directory, so that none of its kind made it.</summary>
+    /// <summary>Syncs a directory. Returns false if it cannot be opened, for example because another user owns it.</summary>
     public static bool TrySyncDirectory(string path)
     {
         if (OperatingSystem.IsWindows())
@@ -65,13 +65,13 @@ internal static partial class FileCalls
 
         var error = Sync(descriptor) == 0 ? 0 : Marshal.GetLastPInvokeError();
         _ = Close(descriptor);
-        // Some file systems cannot sync a directory and say so: there is nothing that a later start would tell better.
+        // Some file systems do not support directory fsync. That is not fatal, since a restart would not help.
         return error is 0 or InvalidArgument or NotImplemented or NotSupported
             ? true
-            : throw new IOException($"{path} cannot be synced (error {error}).");
+            : throw new IOException($"Failed to sync {path} (error {error}).");
     }
 
-    /// <summary>Drops the pages of a file that need no writing from the page cache, where there is such a call.</summary>
+    /// <summary>Drops the file's clean pages from the page cache. Linux only.</summary>
     public static void DropCached(SafeFileHandle file)
     {
         if (OperatingSystem.IsLinux())
@@ -80,7 +80,7 @@ internal static partial class FileCalls
         }
     }
 
-    /// <summary>The file system's number of a file and the bytes it occupies; null where nobody says so.</summary>
+    /// <summary>Returns a file's inode number and allocated size, or null if they are unavailable.</summary>
     public static unsafe (ulong Inode, long Allocated)? Measure(string path)
     {
         if (!OperatingSystem.IsLinux())
@@ -88,7 +88,7 @@ internal static partial class FileCalls
             return null;
         }
 
-        // struct statx is 256 bytes long and alike on every processor: stx_ino stands at 32, stx_blocks at 48.
+        // struct statx is 256 bytes on every architecture, with stx_ino at offset 32 and stx_blocks at offset 48.
         var fields = stackalloc ulong[32];
         try
         {
@@ -96,7 +96,7 @@ internal static partial class FileCalls
         }
         catch (EntryPointNotFoundException)
         {
-            // An old C library.
+            // Older C libraries do not export statx.
             return null;
         }
     }

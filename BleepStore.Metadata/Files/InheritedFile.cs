@@ -2,20 +2,19 @@
 namespace BleepStore.Metadata.Files;
 
 /// <summary>
-/// Files that another process wrote and this one goes on with. After a failed sync, or a failed write behind a killed process, the page cache may
-/// show bytes that the disk never got; they count as written, so that no later sync writes them. Whoever appends to such a file, or relies on it,
-/// calls one of these first.
+/// Makes a file from a previous process safe to read and append to. After a failed sync or writeback, the page cache may hold data that never reached
+/// the disk. Those pages are marked clean, so a later sync does not write them.
 /// </summary>
 /// <remarks>
-/// To write the same bytes in place is not enough: on ext4 a block whose first write failed stays marked as never written, and what is written
-/// to it through the old pages reads as zeros after a loss of power.
+/// Rewriting the data in place is not enough. On ext4, a block whose first write failed stays marked as unwritten, and data written through the old
+/// pages reads as zeros after a power loss.
 /// </remarks>
 internal static class InheritedFile
 {
     private const int CopyBufferSize = 1 << 20;
 
-    /// <summary>Puts a durable copy in the place of a file, so that whatever can be read of it now is on the disk. For journals.</summary>
-    /// <exception cref="IOException">There is no room for a copy, or the disk fails; the file is as it was.</exception>
+    /// <summary>Replaces a file with a synced copy, so that all currently readable data is on disk. Used for write-ahead logs.</summary>
+    /// <exception cref="IOException">The disk is full or failed. The file is unchanged.</exception>
     public static void Renew(string path)
     {
         var renewed = path + ".new";
@@ -40,21 +39,21 @@ internal static class InheritedFile
     }
 
     /// <summary>
-    /// Forgets what the page cache shows of a file, so that the disk is read and blocks are written as what they are. For files too large to be
-    /// copied, whose lost bytes a journal still has.
+    /// Evicts a file from the page cache so that later I/O reflects the on-disk state. Used for files that are too large to copy and whose lost
+    /// writes can be replayed from a write-ahead log.
     /// </summary>
-    /// <exception cref="IOException">The disk fails.</exception>
+    /// <exception cref="IOException">The file could not be synced.</exception>
     public static void Forget(string path)
     {
         using var file = DirectoryLock.OpenPrivate(path, FileMode.Open, FileShare.ReadWrite);
         try
         {
-            // Only pages that need no writing can be dropped.
+            // Flush first, because only clean pages can be evicted.
             file.Flush(flushToDisk: true);
         }
         catch (IOException)
         {
-            // An error is told once. What failed is what must be forgotten; what fails again ends the start.
+            // A writeback error is reported only once. Evict the affected pages and retry; a second failure aborts startup.
             FileCalls.DropCached(file.SafeFileHandle);
             file.Flush(flushToDisk: true);
         }

@@ -3,23 +3,23 @@ using Grpc.Core;
 
 namespace BleepStore.Metadata.Firestore;
 
-/// <summary>What an error of Firestore means for who asked.</summary>
+/// <summary>Translates Firestore errors to row store faults.</summary>
 internal static class FirestoreFaults
 {
-    /// <summary>The fault; null for what is none of the database's.</summary>
+    /// <summary>Returns null if the exception is not a database error.</summary>
     public static RowStoreException? Translate(Exception e, bool isCommit, CancellationToken cancellationToken) => e switch
     {
         OperationCanceledException when cancellationToken.IsCancellationRequested => null,
         RpcException error => new RowStoreException(FaultOf(error.StatusCode, isCommit), $"Firestore: {error.Status.Detail} ({error.StatusCode}).", e),
-        // A token could not be had.
+        // Fetching the access token failed.
         HttpRequestException or IOException and not RowStoreException or OperationCanceledException
-            => new RowStoreException(RowStoreFault.Unavailable, $"Firestore does not answer: {e.Message}", e),
+            => new RowStoreException(RowStoreFault.Unavailable, $"Firestore is not responding: {e.Message}", e),
         _ => null,
     };
 
     private static RowStoreFault FaultOf(StatusCode status, bool isCommit) => status switch
     {
-        // Others wrote in the same moment; nothing was done.
+        // A concurrent write aborted the transaction, so it had no effect.
         StatusCode.Aborted => RowStoreFault.Unavailable,
         StatusCode.ResourceExhausted => RowStoreFault.Throttled,
         StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled

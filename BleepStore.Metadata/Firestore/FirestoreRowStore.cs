@@ -15,8 +15,8 @@ using RowValue = BleepStore.Metadata.Firestore.Api.Value;
 namespace BleepStore.Metadata.Firestore;
 
 /// <summary>
-/// Rows as documents of one collection of Firestore. Their names are hashes of the keys, so that neighbours do not meet at one place of the index of names;
-/// the key is a field, which Firestore indexes by itself. The head's version is the time when it was written.
+/// Stores rows as documents in one Firestore collection. Document ids are hashes of the row keys, which avoids hotspots in the id index. The key
+/// itself is an automatically indexed field. The head version is the head document's update time.
 /// </summary>
 internal sealed class FirestoreRowStore : IRowStore
 {
@@ -24,7 +24,7 @@ internal sealed class FirestoreRowStore : IRowStore
     private const string Key = "k";
     private const string Value = "v";
 
-    // Names that hashes cannot have.
+    // Cannot collide with a hashed document id.
     private const string HeadName = "head";
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
@@ -35,7 +35,7 @@ internal sealed class FirestoreRowStore : IRowStore
     private readonly string _database;
     private readonly string _collection;
 
-    /// <summary>Connects with the first request.</summary>
+    /// <summary>Creates the store. The connection opens on first use.</summary>
     /// <exception cref="InvalidOperationException">The credentials cannot be read.</exception>
     public FirestoreRowStore(FirestoreOptions options)
     {
@@ -51,14 +51,14 @@ internal sealed class FirestoreRowStore : IRowStore
     /// <inheritdoc/>
     public string Name => "firestore";
 
-    // See Google's page "Quotas and limits": a document has 1 MiB, a request 10 MiB.
+    // Firestore limits: 1 MiB per document and 10 MiB per request.
 
-    // Of 500 writes, one is the head's and one the note for who copies the rows.
+    // Of the 500 writes per commit, reserve one for the head and one for the change log used by snapshots.
 
     /// <inheritdoc/>
     public RowLimits Limits { get; } = new(RowsPerCommit: 498, BytesPerCommit: 8 << 20, BytesPerRow: 1_000_000, InlineBytes: 0);
 
-    /// <summary>For an hour.</summary>
+    /// <summary>Snapshots remain readable for one hour.</summary>
     public bool HasSnapshots => true;
 
     private string Documents => $"{_database}/documents";
@@ -126,7 +126,7 @@ internal sealed class FirestoreRowStore : IRowStore
 
     private static RowValue Bytes(ReadOnlyMemory<byte> value) => new() { BytesValue = UnsafeByteOperations.UnsafeWrap(value) };
 
-    // Microseconds, which is what Firestore's times have.
+    // Firestore timestamps have microsecond precision.
     private static long VersionOf(Timestamp time) => (time.Seconds * 1_000_000) + (time.Nanos / 1000);
 
     private static Timestamp TimeOf(long version) => new() { Seconds = version / 1_000_000, Nanos = (int)(version % 1_000_000) * 1000 };
@@ -163,7 +163,7 @@ internal sealed class FirestoreRowStore : IRowStore
         return [.. keys.Select(key => found.GetValueOrDefault(NameOf(key)))];
     }
 
-    /// <summary>All documents of one request are as they were at one moment.</summary>
+    /// <summary>Reads documents at a single consistent timestamp.</summary>
     private async ValueTask GetAsync(IReadOnlyList<string> names, Timestamp? at, Action<BatchGetDocumentsResponse> take, CancellationToken cancellationToken)
     {
         try
@@ -231,7 +231,7 @@ internal sealed class FirestoreRowStore : IRowStore
         return new Grpc.Core.Metadata { { "google-cloud-resource-prefix", _database }, { "authorization", $"Bearer {token}" } };
     }
 
-    /// <summary>The documents as they were at a moment of the last hour.</summary>
+    /// <summary>Reads at a fixed timestamp within the last hour.</summary>
     private sealed class Snapshot(FirestoreRowStore store, Timestamp at) : IRowReader
     {
         public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => store.ReadHeadAsync(at, cancellationToken);

@@ -1,33 +1,29 @@
 namespace BleepStore.Metadata.Listing;
 
-/// <summary>Where a cursor is placed: before all keys that the bound does not pass over.</summary>
-/// <param name="Kind">How <paramref name="Key"/> is meant.</param>
+/// <summary>A seek position for a key cursor.</summary>
+/// <param name="Kind">How to interpret <paramref name="Key"/>.</param>
 /// <param name="Key">A key or a prefix.</param>
-/// <param name="UploadId">
-/// With <see cref="KeyBoundKind.At"/>: only rows of that very key with a later upload id, and later keys; empty for all.
-/// </param>
-/// <param name="BelowOrder">
-/// With <see cref="KeyBoundKind.At"/>: only rows of that very key with a smaller order, and later keys; the largest for all.
-/// </param>
+/// <param name="UploadId">With <see cref="KeyBoundKind.At"/>, skips the key's uploads up to and including this id. Empty skips none.</param>
+/// <param name="BelowOrder">With <see cref="KeyBoundKind.At"/>, skips the key's versions with this order or higher. The default skips none.</param>
 internal readonly record struct KeyBound(KeyBoundKind Kind, string Key, string UploadId = "", long BelowOrder = long.MaxValue)
 {
-    /// <summary>True when the bound lies between the versions of one key.</summary>
+    /// <summary>Whether the position is between two versions of the same key.</summary>
     public bool IsWithinKey => BelowOrder != long.MaxValue;
 
-    /// <summary>From a key on, itself included.</summary>
+    /// <summary>Starts at a key, inclusive.</summary>
     public static KeyBound At(string key) => new(KeyBoundKind.At, key);
 
-    /// <summary>From the version of a key on that is the first with a smaller order.</summary>
+    /// <summary>Starts at the key's newest version with an order below the given one.</summary>
     public static KeyBound Below(string key, long order) => new(KeyBoundKind.At, key, BelowOrder: order);
 
-    /// <summary>Past every row of a key.</summary>
+    /// <summary>Starts after all rows of a key.</summary>
     public static KeyBound After(string key) => new(KeyBoundKind.After, key);
 
-    /// <summary>Past every key that starts with a prefix; the prefix is not empty.</summary>
+    /// <summary>Starts after all keys with the given nonempty prefix.</summary>
     public static KeyBound PastPrefix(string prefix) => new(KeyBoundKind.PastPrefix, prefix);
 }
 
-/// <summary>How the key of a <see cref="KeyBound"/> is meant.</summary>
+/// <summary>Specifies how to interpret the key of a <see cref="KeyBound"/>.</summary>
 internal enum KeyBoundKind
 {
     At,
@@ -36,11 +32,9 @@ internal enum KeyBoundKind
 }
 
 /// <summary>
-/// Walks the rows of one bucket in order of their keys' UTF-8 bytes and can jump: what an engine gives to the one listing algorithm.
-/// All moves
-/// see the same state of the store.
+/// A seekable cursor over a consistent view of one bucket's rows in UTF-8 byte order. Each engine provides one to <see cref="PrefixListing"/>.
 /// </summary>
-/// <typeparam name="TRecord">What a row holds.</typeparam>
+/// <typeparam name="TRecord">The record type.</typeparam>
 internal interface IKeyCursor<out TRecord>
 {
     /// <summary>Moves to the first row at or past the bound; false when there is none.</summary>
@@ -52,6 +46,6 @@ internal interface IKeyCursor<out TRecord>
     /// <summary>Key of the current row.</summary>
     string Key { get; }
 
-    /// <summary>The current row; made when it is asked for, so that rows that are passed over cost nothing.</summary>
+    /// <summary>The current row, decoded lazily so that skipping rows is cheap.</summary>
     TRecord Current { get; }
 }

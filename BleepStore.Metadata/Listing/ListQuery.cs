@@ -3,35 +3,33 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Listing;
 
-/// <summary>Which page of a listing is wanted.</summary>
-/// <param name="Prefix">Only keys that start with it; empty for all.</param>
-/// <param name="Delimiter">Keys that hold it after the prefix are rolled up into common prefixes; empty for none.</param>
-/// <param name="After">
-/// Only keys and common prefixes after this one: where it is a common prefix or lies below one, everything below that is passed over.
-/// </param>
-/// <param name="Limit">At most this many objects and common prefixes together; 0 gives an empty page that is not truncated.</param>
+/// <summary>The parameters for one page of an object listing.</summary>
+/// <param name="Prefix">The key prefix to filter by. May be empty.</param>
+/// <param name="Delimiter">The delimiter used to group keys into common prefixes, or empty for none.</param>
+/// <param name="After">The key to start after. If it is within a common prefix, that entire prefix is skipped.</param>
+/// <param name="Limit">The maximum combined number of objects and common prefixes. 0 returns an empty, untruncated page.</param>
 public sealed record ListQuery(string Prefix, string Delimiter, string? After, int Limit);
 
 /// <summary>One page of a listing, in UTF-8 byte order.</summary>
 /// <param name="Objects">Objects in order.</param>
 /// <param name="CommonPrefixes">Common prefixes in order.</param>
-/// <param name="NextAfter">The last key or common prefix of the page, where more follow; null at the end.</param>
+/// <param name="NextAfter">The last key or common prefix if the page is truncated; otherwise null.</param>
 public sealed record ObjectPage(ImmutableArray<ObjectRecord> Objects, ImmutableArray<string> CommonPrefixes, string? NextAfter);
 
-/// <summary>Which page of open uploads is wanted.</summary>
-/// <param name="Prefix">Only keys that start with it.</param>
-/// <param name="Delimiter">Roll-up delimiter; empty for none.</param>
-/// <param name="KeyMarker">Only uploads of keys after this one …</param>
-/// <param name="UploadIdMarker">… or of this very key with an upload id after this one; null for none.</param>
-/// <param name="Limit">At most this many uploads and common prefixes together.</param>
+/// <summary>The parameters for one page of a multipart upload listing.</summary>
+/// <param name="Prefix">The key prefix to filter by. May be empty.</param>
+/// <param name="Delimiter">The delimiter used to group keys into common prefixes, or empty for none.</param>
+/// <param name="KeyMarker">The key to start after.</param>
+/// <param name="UploadIdMarker">If set, also lists the marker key's uploads with a greater upload id.</param>
+/// <param name="Limit">The maximum combined number of uploads and common prefixes.</param>
 public sealed record UploadListQuery(string Prefix, string Delimiter, string? KeyMarker, string? UploadIdMarker, int Limit);
 
 /// <summary>One page of open uploads.</summary>
 /// <param name="Uploads">Uploads by key, then upload id.</param>
 /// <param name="CommonPrefixes">Common prefixes in order.</param>
 /// <param name="IsTruncated">True when more follow.</param>
-/// <param name="NextKeyMarker">Last key or common prefix of the page, where more follow.</param>
-/// <param name="NextUploadIdMarker">Last upload id of the page, where more follow and the page did not end in a common prefix.</param>
+/// <param name="NextKeyMarker">The last key or common prefix if the page is truncated; otherwise null.</param>
+/// <param name="NextUploadIdMarker">The last upload id if the page is truncated and ends with an upload.</param>
 public sealed record UploadPage(
     ImmutableArray<UploadRecord> Uploads,
     ImmutableArray<string> CommonPrefixes,
@@ -39,28 +37,28 @@ public sealed record UploadPage(
     string? NextKeyMarker,
     string? NextUploadIdMarker);
 
-/// <summary>Which page of versions and delete markers is wanted.</summary>
-/// <param name="Prefix">Only keys that start with it.</param>
-/// <param name="Delimiter">Roll-up delimiter; empty for none.</param>
-/// <param name="KeyMarker">Only versions of keys after this one …</param>
+/// <summary>The parameters for one page of a version listing.</summary>
+/// <param name="Prefix">The key prefix to filter by. May be empty.</param>
+/// <param name="Delimiter">The delimiter used to group keys into common prefixes, or empty for none.</param>
+/// <param name="KeyMarker">The key to start after.</param>
 /// <param name="VersionIdMarker">
-/// … or of this very key that are older than this version, also where it is gone by now; null for none. The versions of a key begin anew where
-/// it cannot be told any more how old it was.
+/// If set, also lists the marker key's older versions, even if this version was deleted. If its position cannot be determined, the listing restarts
+/// at the key's newest version.
 /// </param>
-/// <param name="Limit">At most this many versions, delete markers and common prefixes together.</param>
+/// <param name="Limit">The maximum combined number of versions, delete markers and common prefixes.</param>
 public sealed record VersionListQuery(string Prefix, string Delimiter, string? KeyMarker, string? VersionIdMarker, int Limit);
 
-/// <summary>A version or delete marker of a listing.</summary>
+/// <summary>An entry in a version listing.</summary>
 /// <param name="Version">The version or delete marker.</param>
-/// <param name="IsLatest">True when its key has no newer one.</param>
+/// <param name="IsLatest">Whether this is the key's newest version.</param>
 public readonly record struct ListedVersion(ObjectRecord Version, bool IsLatest);
 
 /// <summary>One page of versions and delete markers.</summary>
 /// <param name="Versions">By key, and newest first within a key.</param>
 /// <param name="CommonPrefixes">Common prefixes in order.</param>
 /// <param name="IsTruncated">True when more follow.</param>
-/// <param name="NextKeyMarker">Last key or common prefix of the page, where more follow.</param>
-/// <param name="NextVersionIdMarker">Last version id of the page, where more follow and the page did not end in a common prefix.</param>
+/// <param name="NextKeyMarker">The last key or common prefix if the page is truncated; otherwise null.</param>
+/// <param name="NextVersionIdMarker">The last version id if the page is truncated and ends with a version.</param>
 public sealed record VersionPage(
     ImmutableArray<ListedVersion> Versions,
     ImmutableArray<string> CommonPrefixes,

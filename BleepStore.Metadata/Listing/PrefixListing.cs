@@ -4,9 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Listing;
 
 /// <summary>
-/// The one listing algorithm of all engines: rolls keys up by delimiter, jumps over what lies below a common prefix, and costs what the
-/// page
-/// holds, wherever it starts. See the AWS page of ListObjectsV2.
+/// Implements S3 listing semantics for all engines. It groups keys by delimiter and seeks past each common prefix, so the cost depends only on the
+/// page size. See the ListObjectsV2 API reference.
 /// </summary>
 internal static class PrefixListing
 {
@@ -29,15 +28,14 @@ internal static class PrefixListing
     }
 
     /// <summary>One page of versions and delete markers.</summary>
-    /// <param name="cursor">All of them.</param>
-    /// <param name="query">The page.</param>
-    /// <param name="marker">The version that the query's version id marker names; null when there is none, or it is gone.</param>
+    /// <param name="marker">The version identified by the query's version id marker, or null if it is unset or deleted.</param>
     public static VersionPage ListVersions(IKeyCursor<ListedVersion> cursor, VersionListQuery query, ObjectRecord? marker)
     {
         KeyBound? within = null;
         if (query is { KeyMarker: { } key, VersionIdMarker: { } versionId })
         {
-            // The null version's id says nothing of its age. Told again is better than passed over: who empties a bucket page by page relies on it.
+            // A deleted null version has no known position. Repeat entries rather than skip them: clients that empty a bucket page by page rely on
+            // this.
             within = (marker?.Order ?? VersionIds.FindOrder(versionId)) is { } order ? KeyBound.Below(key, order) : KeyBound.At(key);
         }
 
@@ -47,7 +45,7 @@ internal static class PrefixListing
         return new VersionPage(page.Rows, page.CommonPrefixes, page.IsTruncated, page.IsTruncated ? page.Last : null, nextVersionId);
     }
 
-    /// <summary>Where a page begins: after a key, or <paramref name="within"/> its rows.</summary>
+    /// <summary>Computes where a page starts: after the marker key, or <paramref name="within"/> that key's rows.</summary>
     private static KeyBound Start(string prefix, string delimiter, string? after, KeyBound? within)
     {
         if (after is null || KeyOrder.Compare(after, prefix) < 0)
@@ -55,7 +53,7 @@ internal static class PrefixListing
             return KeyBound.At(prefix);
         }
 
-        // S3 lists no common prefix that is not greater than the marker: one that ended an earlier page, or that the marker lies below.
+        // S3 omits any common prefix that is less than or equal to the marker, including the one that contains it.
         if (CommonPrefix(after, prefix, delimiter) is { } passed)
         {
             return KeyBound.PastPrefix(passed);

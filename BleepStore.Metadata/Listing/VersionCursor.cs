@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Listing;
 
 /// <summary>
-/// Walks all versions and delete markers of a bucket, by key and newest first, over the two tables that hold them: a current object is always
-/// newer than the versions of its key beside it.
+/// Merges a bucket's current objects with its noncurrent versions and delete markers, ordered by key and then newest first. The current object is
+/// always the newest version of its key.
 /// </summary>
 internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor<ObjectRecord> versions) : IKeyCursor<ListedVersion>
 {
@@ -54,7 +54,7 @@ internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor
             _hasObject = objects.MoveNext();
         }
 
-        // What ended the page before may be gone by now: then the next one is the latest.
+        // If the marker version was deleted since the previous page, the next version may now be the latest.
         hasNewer = hasNewer
             || (versions.Seek(KeyBound.At(bound.Key)) && versions.Key == bound.Key && versions.Current.Order >= bound.BelowOrder);
         _hasVersion = versions.Seek(bound);

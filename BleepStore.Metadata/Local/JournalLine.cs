@@ -12,15 +12,15 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Local;
 
 /// <summary>
-/// A line of the journal: one JSON object with the checksum of what follows it, the version of the head, the head, and rows by key; null stands for a row that
-/// went. Keys are their kind, a colon, and their bytes, of which those that are no printable text stand there as in URLs.
+/// Encodes a journal line: a JSON object with a checksum of the rest of the line, the head version, the head, and the changed rows. A null value
+/// deletes a row. Each key is the row kind, a colon and the percent-encoded key bytes.
 /// </summary>
 internal static class JournalLine
 {
     private const int ChecksumStart = 8;
     private const int ChecksumLength = 8;
 
-    // What follows the checksum: a quote and a comma.
+    // The checksum is followed by a quote and a comma.
     private const int BodyStart = ChecksumStart + ChecksumLength + 2;
 
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
@@ -53,13 +53,13 @@ internal static class JournalLine
         }
 
         buffer.Write("\n"u8);
-        // The array is this line's alone.
+        // The buffer is not shared, so the checksum can be patched in place.
         MemoryMarshal.TryGetArray(buffer.WrittenMemory, out var line);
         Encoding.ASCII.GetBytes(Checksum(line.AsSpan()[BodyStart..^1]).ToString("x8", CultureInfo.InvariantCulture), line.AsSpan(ChecksumStart));
         return line;
     }
 
-    /// <summary>Reads a line without its end; null where it is torn or damaged.</summary>
+    /// <summary>Parses a line without its terminator. Returns null if it is torn or corrupt.</summary>
     public static (HeadRow Head, List<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> Rows)? Read(RecordWriter writer, ReadOnlyMemory<byte> line)
     {
         if (line.Length <= BodyStart
@@ -113,7 +113,7 @@ internal static class JournalLine
         var colon = text.IndexOf(':', StringComparison.Ordinal);
         if (colon < 0 || !Enum.TryParse<RowKind>(text.AsSpan(0, colon), out var kind))
         {
-            throw new MetadataFormatException($"The journal has a row that this release does not know: {text}.");
+            throw new MetadataFormatException($"The journal contains a row kind that this release does not support: {text}.");
         }
 
         var bytes = new List<byte>(text.Length) { (byte)kind };

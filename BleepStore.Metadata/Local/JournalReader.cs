@@ -1,16 +1,16 @@
 namespace BleepStore.Metadata.Local;
 
-/// <summary>Reads a file line by line, however long the lines are. What stands behind the last line end is none.</summary>
+/// <summary>Reads lines of any length from a file. An unterminated final line is ignored.</summary>
 internal sealed class JournalReader(Stream file) : IDisposable
 {
     private byte[] _buffer = new byte[1 << 20];
     private int _start;
     private int _end;
 
-    /// <summary>Number of the line that was read last; the first is 1.</summary>
+    /// <summary>The one-based number of the last line read.</summary>
     public int Number { get; private set; }
 
-    /// <summary>The next line without its end, valid until the next call; null at the end of the file.</summary>
+    /// <summary>Returns the next line without its terminator, or null at the end of the file. Valid until the next call.</summary>
     public ReadOnlyMemory<byte>? Next()
     {
         for (var searched = _start; ;)

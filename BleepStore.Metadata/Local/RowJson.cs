@@ -5,9 +5,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.Local;
 
-/// <summary>
-/// Rows as JSON that people can read, and back to the very same bytes. What is bytes anyhow, and the rows of indexes, stands there as Base64.
-/// </summary>
+/// <summary>Converts rows to and from readable JSON without loss. Binary rows and index rows are written as Base64.</summary>
 internal static class RowJson
 {
     public static void Write(Utf8JsonWriter json, RowKey key, ReadOnlyMemory<byte> value)
@@ -60,7 +58,7 @@ internal static class RowJson
             RowKind.Identity => IdentityRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.IdentityRecord)),
             RowKind.LifecyclePlace => LifecyclePlaceEncoding.Encode(writer, Read(json, RecordShapes.Default.LifecyclePlace)),
             RowKind.Server => ServerRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.ServerRecord)),
-            var kind => throw new MetadataFormatException($"A row of the kind {kind} is no JSON object."),
+            var kind => throw new MetadataFormatException($"A {kind} row must be a Base64 string."),
         }).ToArray();
     }
 

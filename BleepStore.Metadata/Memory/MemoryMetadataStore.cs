@@ -8,9 +8,10 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Memory;
 
 /// <summary>
-/// The engine <c>memory</c>: immutable ordered maps, one snapshot per command. Not durable; the reference model of the contract suite.
+/// The non-durable <c>memory</c> engine. Each command produces a new snapshot of immutable sorted maps. The contract tests use it as the reference
+/// model.
 /// </summary>
-/// <param name="maxBytes">Bound on the estimated size of all rows; null for none.</param>
+/// <param name="maxBytes">The limit on the estimated size of all rows, or null for no limit.</param>
 public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
 {
     private readonly Lock _writer = new();
@@ -53,7 +54,7 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
         {
             if (_isFrozen)
             {
-                throw new MetadataUnavailableException("A snapshot of the metadata does not change.", outcomeUnknown: false);
+                throw new MetadataUnavailableException("A metadata snapshot is read-only.", outcomeUnknown: false);
             }
 
             lock (_writer)
@@ -63,14 +64,14 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
                 var next = transaction.Result;
                 if (next.SizeBytes > maxBytes && next.SizeBytes > _state.SizeBytes && !command.FreesSpace)
                 {
-                    throw new MetadataFullException($"The metadata would outgrow its bound of {maxBytes} bytes.");
+                    throw new MetadataFullException($"The metadata would exceed its limit of {maxBytes} bytes.");
                 }
 
                 _state = next;
                 return ValueTask.FromResult(result);
             }
         }
-#pragma warning disable CA1031 // Whatever a command throws is its caller's, as with every engine.
+#pragma warning disable CA1031 // The exception is propagated through the task, as in the other engines.
         catch (Exception error)
         {
             return ValueTask.FromException<TResult>(error);

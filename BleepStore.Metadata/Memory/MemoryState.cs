@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Memory;
 
-/// <summary>All rows of a store at one moment; a command makes the next one of it.</summary>
+/// <summary>An immutable snapshot of all rows in the memory engine.</summary>
 internal sealed record MemoryState
 {
     private static long None<T>(T value) => 0;
@@ -77,7 +77,7 @@ internal sealed record MemoryState
 
     public OrderedMap<string, string> Properties { get; init; } = new(KeyOrder.Instance, value => 2L * value.Length);
 
-    /// <summary>How far the pass of lifecycle rules has come.</summary>
+    /// <summary>The lifecycle scan's checkpoint.</summary>
     public LifecyclePlace? LifecyclePlace { get; init; }
 
     public OrderedMap<(uint Node, uint Boot), BootRecord> Boots { get; init; } = new(Comparer<(uint, uint)>.Default, None);

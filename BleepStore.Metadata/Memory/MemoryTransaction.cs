@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Memory;
 
-/// <summary>The rows of one command over a state: collects the next state, which the store publishes or drops.</summary>
+/// <summary>Builds the next <see cref="MemoryState"/> for one command. The store then publishes or discards it.</summary>
 internal sealed class MemoryTransaction : IMetadataTransaction
 {
     private readonly MemoryState _start;

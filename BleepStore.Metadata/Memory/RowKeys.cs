@@ -5,11 +5,11 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Memory;
 
-/// <summary>Key of a row below a bucket: object, version or open upload. As a probe it can also stand for a bound between rows.</summary>
+/// <summary>The key of an object, version or upload row. Also used as a seek position between rows.</summary>
 /// <param name="BucketId">The bucket.</param>
 /// <param name="Key">The object key.</param>
-/// <param name="UploadId">The upload; the place of a version; empty for objects.</param>
-/// <param name="Bound">Where a probe stands; rows are at their key.</param>
+/// <param name="UploadId">The upload id, a version's sort key, or empty for an object.</param>
+/// <param name="Bound">The kind of seek position. Stored rows always use the default.</param>
 internal readonly record struct RowKey(long BucketId, string Key, string UploadId = "", KeyBoundKind Bound = KeyBoundKind.At)
 {
     /// <summary>Key of a version's row: newer ones come first.</summary>
@@ -17,7 +17,7 @@ internal readonly record struct RowKey(long BucketId, string Key, string UploadI
         => new(bucketId, key, (long.MaxValue - order).ToString("x16", CultureInfo.InvariantCulture));
 }
 
-/// <summary>Order of rows below buckets: bucket, UTF-8 bytes of the key, upload id.</summary>
+/// <summary>Orders rows by bucket, key (as UTF-8 bytes) and upload id.</summary>
 internal sealed class RowKeyOrder : IComparer<RowKey>
 {
     public static readonly RowKeyOrder Instance = new();
@@ -49,7 +49,7 @@ internal sealed class RowKeyOrder : IComparer<RowKey>
     }
 }
 
-/// <summary>Order of rows whose key is a text and a number.</summary>
+/// <summary>Orders composite keys by text, then number.</summary>
 internal sealed class TextNumberOrder : IComparer<(string Text, int Number)>
 {
     public static readonly TextNumberOrder Instance = new();
@@ -73,7 +73,7 @@ internal sealed class IdentityOrder : IComparer<(string Account, IdentityKind Ki
     }
 }
 
-/// <summary>Order of rows whose key is a time and a text: what is forgotten first.</summary>
+/// <summary>Orders composite keys by number, then text. Used by the expiration indexes.</summary>
 internal sealed class NumberTextOrder : IComparer<(long Number, string Text)>
 {
     public static readonly NumberTextOrder Instance = new();

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="AccountRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="AccountRecord"/>.</summary>
 internal static class AccountRecordEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, AccountRecord record)

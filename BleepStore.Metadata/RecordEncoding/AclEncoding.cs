@@ -3,10 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="AccessControlList"/> within a record.</summary>
+/// <summary>Binary encoding for an <see cref="AccessControlList"/> field.</summary>
 internal static class AclEncoding
 {
-    /// <summary>What a record without the field has.</summary>
+    /// <summary>The default when the field is missing.</summary>
     public static readonly AccessControlList Nobody = new("", []);
 
     private static readonly RecentValues<AccessControlList> Recent = new(ReadMessage);
@@ -27,7 +27,7 @@ internal static class AclEncoding
         writer.EndMessage(start);
     }
 
-    /// <summary>The list that the current field of a record holds.</summary>
+    /// <summary>Reads an ACL from the current field.</summary>
     public static AccessControlList Read(RecordReader record) => Recent.Of(record);
 
     private static AccessControlList ReadMessage(RecordReader reader)

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="BucketRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="BucketRecord"/>.</summary>
 internal static class BucketRecordEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, BucketRecord record)

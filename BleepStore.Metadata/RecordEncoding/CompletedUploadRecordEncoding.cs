@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="CompletedUploadRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="CompletedUploadRecord"/>.</summary>
 internal static class CompletedUploadRecordEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, CompletedUploadRecord record)

@@ -3,10 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of what objects and uploads share: content headers, name-value pairs and checksums.</summary>
+/// <summary>Binary encoding for fields common to objects and uploads: content headers, name-value pairs, checksums and locks.</summary>
 internal static class ContentEncoding
 {
-    /// <summary>What a record without the field has.</summary>
+    /// <summary>The default when the field is missing.</summary>
     public static readonly ContentHeaders NoHeaders = new();
 
     private static readonly RecentValues<ContentHeaders> Recent = new(ReadHeadersMessage);
@@ -28,7 +28,7 @@ internal static class ContentEncoding
         writer.EndMessage(start);
     }
 
-    /// <summary>The headers that the current field of a record holds.</summary>
+    /// <summary>Reads content headers from the current field.</summary>
     public static ContentHeaders ReadHeaders(RecordReader record) => Recent.Of(record);
 
     private static ContentHeaders ReadHeadersMessage(RecordReader reader)
@@ -132,7 +132,7 @@ internal static class ContentEncoding
         return new ObjectLock(mode, until, hold);
     }
 
-    /// <summary>Adds to an array that is built while a record is read.</summary>
+    /// <summary>Adds an item, creating the builder on first use.</summary>
     public static void Add<T>(ref ImmutableArray<T>.Builder? builder, T item) => (builder ??= ImmutableArray.CreateBuilder<T>(1)).Add(item);
 
     /// <summary>The array that was built; empty when nothing was added.</summary>

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="CredentialRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="CredentialRecord"/>.</summary>
 internal static class CredentialRecordEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, CredentialRecord record)

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="DeadLetter"/>; sequence and ordinal of its event are its row's key.</summary>
+/// <summary>Binary encoding for <see cref="DeadLetter"/>. The sequence and ordinal are stored in the row key.</summary>
 internal static class DeadLetterEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, DeadLetter record)
@@ -31,6 +31,6 @@ internal static class DeadLetterEncoding
             }
         }
 
-        return new DeadLetter(inner ?? throw new MetadataFormatException("A metadata row is damaged: a dead letter has no event."), reason, attempts, failedAt);
+        return new DeadLetter(inner ?? throw new MetadataFormatException("A metadata row is corrupt: a dead letter has no event."), reason, attempts, failedAt);
     }
 }

@@ -2,10 +2,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="EncryptionRecord"/>: field 24 of objects, uploads and parts.</summary>
+/// <summary>Binary encoding for an <see cref="EncryptionRecord"/> field.</summary>
 internal static class EncryptionEncoding
 {
-    /// <summary>The field of all records that have one.</summary>
+    /// <summary>The field number in object, upload and part records.</summary>
     public const int Field = 24;
 
     public static void Write(RecordWriter writer, EncryptionRecord? record)

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="GarbageEntry"/>; sequence and ordinal are its row's key.</summary>
+/// <summary>Binary encoding for <see cref="GarbageEntry"/>. The sequence and ordinal are stored in the row key.</summary>
 internal static class GarbageEntryEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, GarbageEntry entry)

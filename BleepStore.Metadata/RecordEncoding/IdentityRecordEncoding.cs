@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="IdentityRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="IdentityRecord"/>.</summary>
 internal static class IdentityRecordEncoding
 {
     private static readonly IdentityRecord Empty = new() { AccountId = "", Kind = default, Name = "", Id = "" };

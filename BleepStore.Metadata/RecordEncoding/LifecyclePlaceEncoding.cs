@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="LifecyclePlace"/>.</summary>
+/// <summary>Binary encoding for <see cref="LifecyclePlace"/>.</summary>
 internal static class LifecyclePlaceEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, LifecyclePlace place)

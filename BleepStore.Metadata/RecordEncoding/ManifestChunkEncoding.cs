@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="ManifestChunk"/>: its parts are pairs of the step in number and the size, a few bytes each.</summary>
+/// <summary>Binary encoding for <see cref="ManifestChunk"/>. Each part is two varints: the part number delta and the size.</summary>
 internal static class ManifestChunkEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, ManifestChunk record)

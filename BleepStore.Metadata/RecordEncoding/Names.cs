@@ -2,17 +2,17 @@ using System.Text;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>Shares one string between records that say the same few things: backends, storage classes, content types, owners.</summary>
+/// <summary>Interns strings that repeat across records, such as backends, storage classes, content types and owners.</summary>
 internal static class Names
 {
     private const int Slots = 256;
 
-    /// <summary>Longer texts are not kept.</summary>
+    /// <summary>Longer strings are not cached.</summary>
     private const int LongestBytes = 256;
 
     private static readonly string?[] Recent = new string?[Slots];
 
-    /// <summary>The text of UTF-8 bytes; the one seen last in its slot where it is the same. Races only cost a copy.</summary>
+    /// <summary>Decodes UTF-8, reusing a cached string when possible. A race only causes an extra allocation.</summary>
     public static string Of(ReadOnlySpan<byte> bytes)
     {
         if (bytes.IsEmpty)

@@ -3,10 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="ObjectRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="ObjectRecord"/>.</summary>
 internal static class ObjectRecordEncoding
 {
-    /// <summary>Encodes a record; without its key where the row's own key says it.</summary>
+    /// <summary>Encodes a record. The object key can be omitted if the row key contains it.</summary>
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, ObjectRecord record, bool withKey = true)
     {
         writer.Begin();
@@ -37,7 +37,7 @@ internal static class ObjectRecordEncoding
         return writer.Written;
     }
 
-    /// <summary>Decodes a record whose row's key is <paramref name="key"/>; null where the record holds its key.</summary>
+    /// <summary>Decodes a record. Pass <paramref name="key"/> if the record was encoded without it.</summary>
     public static ObjectRecord Decode(ReadOnlySpan<byte> bytes, string? key = null)
     {
         var reader = RecordReader.Open(bytes);

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="OidcProvider"/>: a field of identities.</summary>
+/// <summary>Binary encoding for an identity's <see cref="OidcProvider"/> field.</summary>
 internal static class OidcProviderEncoding
 {
     public static void Write(RecordWriter writer, int field, OidcProvider? provider)

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="OutboxEvent"/> and its intent; sequence and ordinal are its row's key.</summary>
+/// <summary>Binary encoding for <see cref="OutboxEvent"/>. The sequence and ordinal are stored in the row key.</summary>
 internal static class OutboxEventEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, OutboxEvent record)

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="PartRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="PartRecord"/>.</summary>
 internal static class PartRecordEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, PartRecord record)

@@ -1,22 +1,20 @@
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>
-/// Shares one immutable value between records whose bytes for it are the same: nearly all objects of a bucket have one ACL.
-/// </summary>
+/// <summary>Interns immutable values by their encoded form. For example, most objects in a bucket share the same ACL.</summary>
 internal sealed class RecentValues<T>(RecentValues<T>.Reading read)
     where T : class
 {
     private const int Slots = 64;
 
-    /// <summary>Longer values are not kept.</summary>
+    /// <summary>Larger values are not cached.</summary>
     private const int LongestBytes = 512;
 
     private readonly Entry?[] _recent = new Entry?[Slots];
 
-    /// <summary>Makes a value of its bytes.</summary>
+    /// <summary>Decodes a value.</summary>
     public delegate T Reading(RecordReader reader);
 
-    /// <summary>The value of a message; the one seen last in its slot where the bytes are the same. Races only cost a copy.</summary>
+    /// <summary>Decodes a nested message, reusing a cached value when possible. A race only causes an extra allocation.</summary>
     public T Of(RecordReader message)
     {
         var bytes = message.Bytes();

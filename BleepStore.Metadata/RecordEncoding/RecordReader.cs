@@ -4,9 +4,7 @@ using System.Text;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>
-/// Reads what <see cref="RecordWriter"/> wrote: call <see cref="Next"/> and read the field it names; one that is not read is skipped.
-/// </summary>
+/// <summary>Reads the <see cref="RecordWriter"/> format. Call <see cref="Next"/>, then read the field's value. Unread fields are skipped.</summary>
 internal ref struct RecordReader
 {
     private readonly ReadOnlySpan<byte> _bytes;
@@ -20,8 +18,8 @@ internal ref struct RecordReader
         _position = position;
     }
 
-    /// <summary>A reader of a whole record.</summary>
-    /// <exception cref="MetadataFormatException">The record is of a newer release, or no record.</exception>
+    /// <summary>Creates a reader for a top-level record.</summary>
+    /// <exception cref="MetadataFormatException">The record is invalid or from a newer release.</exception>
     public static RecordReader Open(ReadOnlySpan<byte> record)
     {
         if (record.IsEmpty || record[0] == 0)
@@ -32,7 +30,7 @@ internal ref struct RecordReader
         return record[0] <= RecordFormat.Version ? new RecordReader(record, position: 1)
             : throw new MetadataFormatException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"A metadata record has format {record[0]}, which a newer release wrote; this one reads up to {RecordFormat.Version}."));
+                $"A metadata record uses format {record[0]} from a newer release. This release supports formats up to {RecordFormat.Version}."));
     }
 
     /// <summary>Moves to the next field; false at the end.</summary>
