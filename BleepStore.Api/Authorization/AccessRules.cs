@@ -8,13 +8,12 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// The one decision of who may do what, for anonymous callers, accounts and their users alike: an explicit denial wins, the owner's own account
-/// needs one side to allow, another account both, and what nobody allows is denied.
+/// Evaluates access for all callers. An explicit deny always wins. Same-account access needs an allow from either the identity or the resource;
+/// cross-account access needs both. The default is deny. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/how-s3-evaluates-access-control.html
 /// </summary>
 internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion region, TimeProvider time)
 {
-    /// <summary>True when the caller has the right that is asked for.</summary>
     public ValueTask<bool> IsAllowedAsync(in AccessQuestion question, CancellationToken cancellationToken)
     {
         var access = question.Bucket is { } bucket ? BucketAccess.Of(bucket) : BucketAccess.Plain;
@@ -23,7 +22,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             : AskPoliciesAsync(question, access, cancellationToken);
     }
 
-    /// <summary>True when no policy has a say, so that owners and lists decide alone: the way of nearly all requests, which costs nothing.</summary>
+    /// <summary>Returns true if no policy applies, which enables a fast path that checks only ownership and ACLs.</summary>
     public static bool HasNoPolicy(Caller caller, BucketAccess access)
         => access.Policy is null && caller is not Caller.Account { HasAccountRights: false };
 
@@ -45,7 +44,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             : Decide(question, access, callerSays, bucketSays);
     }
 
-    // What is given to a role or user ends at the policies of its session; what is given to that very session comes on top of them.
+    // Session policies limit grants to the role or user, but not grants that name the session ARN directly.
     private static bool IsGivenToSession(Caller caller, BucketAccess access, PolicyQuestion asked)
         => caller is Caller.Account { Session: not null }
             && access.Policy is { } policy
@@ -58,7 +57,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         var isOwners = IsOf(question.Caller, question.Bucket?.OwnerId);
         if (says == PolicyDecision.Deny)
         {
-            // Whatever a policy says, the owner can take it back.
+            // The owning account's root can always manage the bucket policy, so it cannot be locked out.
             var isWayBack = isOwners && question.Caller is Caller.Account { HasAccountRights: true }
                 && asked.Action is "s3:GetBucketPolicy" or "s3:PutBucketPolicy" or "s3:DeleteBucketPolicy";
             return isWayBack ? PolicyDecision.None : PolicyDecision.Deny;
@@ -68,7 +67,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         return isRestricted ? PolicyDecision.None : says;
     }
 
-    /// <summary>What follows when nothing denies.</summary>
+    /// <summary>Decides access after explicit denies have been ruled out.</summary>
     private static bool Decide(in AccessQuestion question, BucketAccess access, PolicyDecision callerSays, PolicyDecision bucketSays)
     {
         if (question.Bucket is not { } bucket)
@@ -78,19 +77,19 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
 
         if (question.IsAboutAbsentObject)
         {
-            // Whether a key exists is told only to those who may list.
+            // Reveal that a key is missing only to callers with list permission.
             return Decide(question.About(question.Demand.Listing), access, callerSays, bucketSays);
         }
 
         if (question.Demand.IsOfNewObject)
         {
-            // Who may write an object owns it, and needs nobody else's leave for the rest. Nobody in particular has no account whose leave that were:
-            // what a policy lets it write it may say no more of than that policy lets it.
+            // The writer owns the new object, so an allow from either side is enough. An anonymous caller has no identity policy and needs an allow
+            // from the bucket policy or a WRITE grant in the ACL.
             return callerSays == PolicyDecision.Allow || bucketSays == PolicyDecision.Allow
                 || (question.Caller is Caller.Anonymous && IsGranted(question.About(question.Demand with { Permission = AclPermission.Write }), bucket, access));
         }
 
-        // The policy of a bucket can deny what others own in it, and cannot give it away.
+        // A bucket policy can deny access to objects owned by other accounts, but cannot grant it.
         var owner = OwnerOf(question, bucket, access);
         var allowedByPolicy = owner == bucket.OwnerId ? bucketSays : PolicyDecision.None;
         if (IsOf(question.Caller, owner))
@@ -109,7 +108,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             return bucket.OwnerId;
         }
 
-        // What no list can grant is both owners'.
+        // Actions that ACLs cannot grant are available to both the bucket owner and the object owner.
         return question.Demand.Permission is null && IsOf(question.Caller, bucket.OwnerId) ? bucket.OwnerId : record.Acl.OwnerId;
     }
 

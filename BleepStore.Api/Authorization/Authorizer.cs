@@ -10,12 +10,12 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// Looks up what an operation's demands are about and has each of them decided by <see cref="AccessRules"/>. What it looked up goes to the handler,
-/// so that both decide on the same records.
+/// Loads the records that an operation needs and checks each permission with <see cref="AccessRules"/>. The handler receives the same records, so it
+/// acts on exactly what was authorized.
 /// </summary>
 internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 {
-    /// <summary>The records decided on; with a refusal only what its answer may name, the bucket.</summary>
+    /// <summary>Returns the authorized records. On failure, returns an error and, if found, the bucket.</summary>
     public async ValueTask<(AuthorizedRecords Records, S3Error? Refusal)> AuthorizeAsync(
         VerifiedRequest request, S3OperationDefinition definition, CancellationToken cancellationToken)
     {
@@ -86,24 +86,24 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         return (authorization, null);
     }
 
-    /// <summary>Whether the caller has one more right on the bucket that a request was authorised against: for an operation on many keys.</summary>
+    /// <summary>Checks an additional permission on an authorized bucket, such as for one key of a batch.</summary>
     public ValueTask<bool> IsAllowedAsync(
         VerifiedRequest request, S3OperationDefinition definition, Demand demand, BucketRecord bucket, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(new AccessQuestion(request, definition, demand, bucket, Object: null), cancellationToken);
 
     /// <summary>
-    /// The account whose objects alone a caller may replace or delete who may write a key; null for all. WRITE in a bucket's list makes objects, and is
-    /// more for their owners only: https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
+    /// Returns the account that must own any object the caller overwrites or deletes, or null if unrestricted. A bucket ACL's WRITE grant covers only
+    /// new objects and the grantee's own: https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
     /// </summary>
     public ValueTask<string?> FindWriteLimitAsync(
         VerifiedRequest request, S3OperationDefinition definition, Demand demand, BucketRecord bucket, CancellationToken cancellationToken)
         => FindWriteLimitAsync(new AccessQuestion(request, definition, demand, bucket, Object: null), cancellationToken);
 
-    /// <summary>Whether the caller has one more right on the object that the request was authorised against.</summary>
+    /// <summary>Checks an additional permission on the request's object.</summary>
     public ValueTask<bool> IsAllowedOnObjectAsync(S3Request request, Demand demand, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(new AccessQuestion(request.Verified, request.Definition, demand, request.Bucket, request.Object), cancellationToken);
 
-    /// <summary>Whether the caller has one more right on the bucket that the request makes.</summary>
+    /// <summary>Checks an additional permission on the bucket being created.</summary>
     public ValueTask<bool> IsAllowedOnNewBucketAsync(S3Request request, string action, ReadOnlyMemory<byte> document, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(
             new AccessQuestion(request.Verified, request.Definition, Demand.OnService(action, request.Incoming.Bucket), Bucket: null, Object: null)
@@ -112,18 +112,18 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
             },
             cancellationToken);
 
-    /// <summary>Whether the caller has one more right on the source of a copy.</summary>
+    /// <summary>Checks an additional permission on the copy source.</summary>
     public ValueTask<bool> IsAllowedOnSourceAsync(S3Request request, Demand demand, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(new AccessQuestion(request.Verified, request.Definition, demand, request.SourceBucket, request.SourceObject), cancellationToken);
 
-    /// <summary>NoSuchBucket, or InvalidBucketName for what no bucket could ever have been named.</summary>
+    /// <summary>Returns NoSuchBucket, or InvalidBucketName if the name is invalid.</summary>
     public static S3Error MissingBucket(string bucket)
         => (BucketName.CouldExist(bucket) ? S3Errors.NoSuchBucket : S3Errors.InvalidBucketName).With("BucketName", bucket);
 
-    /// <summary>The demand itself, and whatever rights the request's headers need beside it.</summary>
+    /// <summary>Checks the permission and any additional permissions that the request headers require.</summary>
     private async ValueTask<bool> IsAllowedAsync(AccessQuestion question, CancellationToken cancellationToken)
     {
-        // Each key of such an operation is asked about on its own, by its handler.
+        // The handler authorizes each key separately.
         if (question.Demand.IsPerKey)
         {
             return true;
@@ -169,11 +169,11 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
             && expected != bucket.OwnerId
             && expected != AccountNumber.Of(bucket.OwnerId);
 
-    /// <summary>True where the conditions of some policy could speak of the request's document.</summary>
+    /// <summary>Returns true if a policy condition could depend on the request body.</summary>
     private static bool NeedsDocument(in AccessQuestion question, BucketAccess access)
         => question.Definition.HasConditionsOnDocument && !AccessRules.HasNoPolicy(question.Caller, access);
 
-    /// <summary>The question with the request's document, which is read once.</summary>
+    /// <summary>Attaches the request body, reading it at most once.</summary>
     private static async ValueTask<(AccessQuestion Question, AuthorizedRecords Records)> WithDocumentAsync(
         AccessQuestion question, AuthorizedRecords authorization, CancellationToken cancellationToken)
     {
@@ -186,7 +186,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         return (question with { Document = authorization.Document.Value }, authorization);
     }
 
-    // Whoever sends the object's bytes gets them with the record where the metadata has them: one look answers a small read.
+    // Load the inline body with the record so that a small GET needs only one query.
     private async ValueTask<ObjectWithBody?> FindObjectAsync(
         Demand demand, BucketRecord bucket, S3OperationDefinition definition, CancellationToken cancellationToken)
     {
@@ -202,7 +202,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
             ? await metadata.FindObjectWithBodyAsync(bucket.BucketId, key, cancellationToken)
             : Found(await metadata.FindObjectAsync(bucket.BucketId, key, cancellationToken));
 
-        // Only where there are versions can a delete marker stand in the object's place.
+        // Only versioned buckets can have delete markers.
         return found is not null || bucket.Versioning == VersioningState.Unversioned
             ? found
             : Found(await metadata.FindLatestVersionAsync(bucket.BucketId, key, cancellationToken));

@@ -4,10 +4,13 @@ using BleepStore.Api.Authentication.Signatures;
 
 namespace BleepStore.Api.Authorization;
 
-/// <summary>The condition keys that say who calls: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_condition-keys.html#condition-keys-principal-properties</summary>
+/// <summary>
+/// Resolves principal condition keys:
+/// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_condition-keys.html#condition-keys-principal-properties
+/// </summary>
 internal static class CallerConditionKeys
 {
-    /// <summary>The value of a key; null where the caller has none.</summary>
+    /// <summary>Returns a key's value, or null if it does not apply to the caller.</summary>
     public static string? Find(Caller caller, string key) => caller is Caller.Account account
         ? FindOfAccount(account, key)
         : key switch
@@ -17,11 +20,11 @@ internal static class CallerConditionKeys
             _ => null,
         };
 
-    /// <summary>The values of a key; more than one only where a provider said so of who holds a session.</summary>
+    /// <summary>Returns all values of a key. Only web identity claims can have more than one.</summary>
     public static ImmutableArray<string> FindAll(Caller caller, string key)
         => Find(caller, key) is { } value ? [value] : (caller as Caller.Account)?.Session?.Identity?.Find(key) ?? [];
 
-    /// <summary>The value of a tag that the caller carries; null where it carries none of that name.</summary>
+    /// <summary>Returns the value of a principal tag, or null if it is not set.</summary>
     public static string? FindTag(Caller caller, string name)
     {
         foreach (var tag in (caller as Caller.Account)?.Tags ?? [])
@@ -39,7 +42,7 @@ internal static class CallerConditionKeys
     {
         "aws:principalaccount" => account.AccountNumber,
 
-        // A session of a role stands for the role.
+        // For a role session, aws:PrincipalArn is the role's ARN.
         "aws:principalarn" => account.Session?.RoleArn ?? account.Arn,
         "aws:principaltype" => account.Session?.Kind switch
         {
@@ -53,7 +56,7 @@ internal static class CallerConditionKeys
         "aws:rolesessionname" => account.Session is { Kind: SessionKind.Role } role ? role.Name : null,
         "aws:tokenissuetime" => account.Session?.IssuedAt.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
 
-        // Nobody here has proven a second factor, and only sessions say so.
+        // MFA is not supported. The key is present only for temporary credentials.
         "aws:multifactorauthpresent" => account.Session is null ? null : "false",
         _ => null,
     };

@@ -5,7 +5,7 @@ using ObjectTags = BleepStore.Api.Wire.Xml.Tags;
 
 namespace BleepStore.Api.Authorization;
 
-/// <summary>What a request's document says that condition keys can speak of. A document that is none says nothing: its operation refuses it.</summary>
+/// <summary>Condition key values taken from the request body. A malformed body yields no values and is rejected later by its handler.</summary>
 internal sealed record DocumentFacts
 {
     private static readonly DocumentFacts Nothing = new();
@@ -15,7 +15,7 @@ internal sealed record DocumentFacts
 
     public string? LocationConstraint { get; private init; }
 
-    /// <summary>Reads a document whose root element is that one.</summary>
+    /// <summary>Extracts the values from an XML document with the given root element.</summary>
     public static DocumentFacts Read(ReadOnlyMemory<byte> document, string root)
     {
         if (document.IsEmpty)

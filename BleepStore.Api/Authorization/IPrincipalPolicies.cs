@@ -5,14 +5,13 @@ using BleepStore.Api.Rules.Policies;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>The policies of one principal.</summary>
-/// <param name="Identity">Those attached to it and to its groups: one has to allow.</param>
-/// <param name="Session">Those that narrow its session: one has to allow as well. Null where there is no such session.</param>
+/// <param name="Identity">Policies attached to the principal and its groups. At least one must allow the action.</param>
+/// <param name="Session">Session policies, if any. At least one must also allow the action.</param>
 internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity, ImmutableArray<PolicyDocument>? Session = null)
 {
-    /// <summary>A principal that nobody gave anything.</summary>
     public static readonly PrincipalPolicies None = new([]);
 
-    /// <summary>What all of them together say.</summary>
+    /// <summary>Returns the combined decision of the identity and session policies.</summary>
     public PolicyDecision Decide(PolicyQuestion question)
     {
         var identity = Strongest(Identity, question);
@@ -24,7 +23,7 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
         };
     }
 
-    /// <summary>True when the session has no policies of its own, or one that allows: what others allow to the principal it gets only so far.</summary>
+    /// <summary>Returns true if session policies are absent or allow the action. They also limit resource-based grants.</summary>
     public bool IsWithinSession(PolicyQuestion question) => Session is not { } session || Strongest(session, question) == PolicyDecision.Allow;
 
     private static PolicyDecision Strongest(ImmutableArray<PolicyDocument> documents, PolicyQuestion question)
@@ -41,12 +40,12 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
 }
 
 /// <summary>
-/// Where the authoriser finds the policies of principals. Asked about callers without account rights alone, once for each decision, so it answers
-/// from memory where it can; a changed policy must be seen by the next request. Safe for concurrent use.
+/// Provides policies for callers other than account roots. Called for every decision, so implementations should cache, but policy changes must apply
+/// to the next request. Implementations must be thread-safe.
 /// </summary>
 internal interface IPrincipalPolicies
 {
-    /// <summary>The policies of a caller; <see cref="PrincipalPolicies.None"/> for one that has none.</summary>
+    /// <summary>Returns the caller's policies, or <see cref="PrincipalPolicies.None"/>.</summary>
     ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken);
 }
 

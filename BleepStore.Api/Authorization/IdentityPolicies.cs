@@ -9,8 +9,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// The policies of users, roles and sessions. The records are read for every decision, which the store answers from memory, so that a change
-/// takes effect at once; a record's documents are compiled once, for as long as the record is the same.
+/// Loads the policies of users, roles and sessions. Records are read from the store's cache for every decision, so changes apply immediately.
+/// Compiled policies are cached per record instance.
 /// </summary>
 internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPolicies
 {
@@ -32,7 +32,7 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
         var (kind, name) = caller.Session?.Role is { } role ? (IdentityKind.Role, role) : (IdentityKind.User, caller.User);
         if (name is null)
         {
-            // A session of the account's root: what it may not do is said by the session's own policies alone.
+            // A session of the account root is restricted only by its session policies.
             return caller.Session is null ? [] : AllowAll;
         }
 
@@ -77,7 +77,7 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
         }
         else
         {
-            // What it allowed or denied is not known any more.
+            // Fail closed: the missing policy may have contained a deny.
             policies.Add(DenyAll);
         }
     }
@@ -99,10 +99,10 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
         return policies.DrainToImmutable();
     }
 
-    // A session names its policies by their text or by their ARN.
+    // A session policy is either an inline document or an ARN.
     private static bool IsDocument(string text) => !text.StartsWith("arn:", StringComparison.Ordinal);
 
-    // A document that was fit when it was stored and is not any more denies all: what it once denied must not become possible.
+    // Fail closed if a stored policy no longer parses, because it may have contained a deny.
     private static PolicyDocument Compile(string document)
     {
         try

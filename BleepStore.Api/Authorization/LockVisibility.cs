@@ -3,10 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Authorization;
 
-/// <summary>Decides what a reader of an object is told about its lock: each half to those who have the right to ask for it.</summary>
+/// <summary>Hides an object's retention and legal hold from callers without the corresponding permission.</summary>
 internal sealed class LockVisibility(Authorizer authorizer)
 {
-    /// <summary>The lock as the caller may see it.</summary>
+    /// <summary>Returns the lock settings that the caller may read.</summary>
     public async ValueTask<ObjectLock> OfAsync(S3Request request, ObjectRecord record, CancellationToken cancellationToken)
     {
         var locked = record.Lock;

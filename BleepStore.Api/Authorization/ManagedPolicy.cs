@@ -5,21 +5,17 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Authorization;
 
-/// <summary>A policy that identities are attached to: one of an account, or one that every account has.</summary>
-/// <param name="Arn">What it is attached by.</param>
-/// <param name="Name">Its name.</param>
-/// <param name="Id">Its unique id.</param>
+/// <summary>A customer managed or AWS managed IAM policy.</summary>
 /// <param name="Path">Begins and ends with a slash.</param>
-/// <param name="Document">Its text.</param>
-/// <param name="CreatedAt">When it was made.</param>
+/// <param name="Document">The JSON policy document.</param>
 internal sealed record ManagedPolicy(string Arn, string Name, string Id, string Path, string Document, DateTimeOffset CreatedAt)
 {
-    /// <summary>Policies have one version: another document is another policy.</summary>
+    /// <summary>Policy versioning is not supported, so every policy has this version.</summary>
     public const string OnlyVersion = "v1";
 
     private const string AwsPrefix = "arn:aws:iam::aws:policy/";
 
-    /// <summary>The policies of AWS that speak of what is here: https://docs.aws.amazon.com/aws-managed-policy/latest/reference/policy-list.html</summary>
+    /// <summary>The AWS managed policies relevant to this server: https://docs.aws.amazon.com/aws-managed-policy/latest/reference/policy-list.html</summary>
     public static readonly ImmutableArray<ManagedPolicy> OfEveryAccount =
     [
         OfAws("AdministratorAccess", "ANPAIWMBCKSKIEE64ZLYK", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"""),
@@ -35,23 +31,20 @@ internal sealed record ManagedPolicy(string Arn, string Name, string Id, string 
             """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["iam:Get*","iam:List*"],"Resource":"*"}]}"""),
     ];
 
-    /// <summary>Identities it is attached to.</summary>
+    /// <summary>The number of identities that the policy is attached to.</summary>
     public int Attachments { get; init; }
 
-    /// <summary>What it is for, if somebody said so.</summary>
     public string? Description { get; init; }
 
-    /// <summary>Its tags.</summary>
     public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
-    /// <summary>The text, compiled.</summary>
     public PolicyDocument Compiled => field ??= PolicyDocument.Parse(Document, PolicyKind.Identity);
 
-    /// <summary>One of those that every account has; null when there is none of that ARN.</summary>
+    /// <summary>Returns the AWS managed policy with the given ARN, or null.</summary>
     public static ManagedPolicy? FindOfEveryAccount(string arn)
         => arn.StartsWith(AwsPrefix, StringComparison.Ordinal) ? OfEveryAccount.FirstOrDefault(policy => policy.Arn == arn) : null;
 
-    /// <summary>Name of the policy of an ARN among those of its account; null for one that every account has.</summary>
+    /// <summary>Returns the name from a customer managed policy ARN, or null for an AWS managed policy.</summary>
     public static string? OwnNameOf(string arn) => FindOfEveryAccount(arn) is null ? IdentityArn.TryParse(arn)?.Name : null;
 
     public static ManagedPolicy Of(IdentityRecord record)

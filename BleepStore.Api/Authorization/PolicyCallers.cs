@@ -3,7 +3,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Api.Authorization;
 
-/// <summary>Callers as the principals of policies name them.</summary>
+/// <summary>Converts callers to policy principals.</summary>
 internal static class PolicyCallers
 {
     public static PolicyCaller Of(Caller caller) => caller is not Caller.Account account

@@ -12,8 +12,8 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// The condition keys of a request: https://docs.aws.amazon.com/AmazonS3/latest/userguide/amazon-s3-policy-keys.html. Only the keys listed here
-/// have values, each from its own place: nothing that a client sends can stand for what the server knows.
+/// Resolves a request's condition keys (https://docs.aws.amazon.com/AmazonS3/latest/userguide/amazon-s3-policy-keys.html). Each key has a fixed
+/// source, so clients cannot spoof server-determined values.
 /// </summary>
 internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion region, DateTimeOffset now) : IConditionKeys
 {
@@ -47,7 +47,7 @@ internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion 
         _ => [],
     };
 
-    // Keys of conditions know no letter case, those of tags do: the exact one first.
+    // Condition keys are case-insensitive but tag keys are not, so prefer an exact match.
     private static ImmutableArray<string> Named(ImmutableArray<KeyValuePair<string, string>> tags, string name)
     {
         var exact = tags.Where(tag => tag.Key == name).Select(tag => tag.Value).ToImmutableArray();
@@ -72,7 +72,7 @@ internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion 
     {
         "s3:prefix" when question.Demand.ListedKey is { } listed => listed,
 
-        // What is asked of a listing, and only where something is listed.
+        // List parameters apply only to requests without an object key.
         "s3:prefix" or "s3:delimiter" or "s3:max-keys" => question.Demand.Key is null && _request.Key is null ? _request.Query[key[3..]] : null,
         "s3:versionid" => question.Demand.VersionId,
         "s3:resourceaccount" => question.Bucket is { } bucket ? AccountNumber.Of(bucket.OwnerId) : null,
@@ -100,7 +100,7 @@ internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion 
         return _requestTags ??= ReadRequestTags();
     }
 
-    // Tags that are none are refused by the operation itself, once it is clear that the caller may set any.
+    // The handler rejects malformed tags after authorization.
     private ImmutableArray<KeyValuePair<string, string>> ReadRequestTags()
     {
         try

@@ -6,17 +6,15 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// The rule of buckets whose requesters pay: whoever is not the owner has to be known and to say that they pay.
+/// Enforces Requester Pays: callers outside the owner's account must authenticate and accept the charges. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/ObjectsinRequesterPaysBuckets.html
 /// </summary>
 internal static class RequesterPays
 {
     private const string Header = "x-amz-request-payer";
 
-    /// <summary>True when the request is charged to who sends it.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="authorization">Its buckets.</param>
-    /// <param name="isRefused">True when it is not willing to pay, or nobody is there to be charged.</param>
+    /// <summary>Returns true if the requester is charged.</summary>
+    /// <param name="isRefused">True if charges apply but the caller is anonymous or has not accepted them.</param>
     public static bool Charges(VerifiedRequest request, AuthorizedRecords authorization, out bool isRefused)
     {
         var isCharged = IsCharged(request.Caller, authorization.Bucket) || IsCharged(request.Caller, authorization.SourceBucket);

@@ -6,17 +6,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>Lines of one bucket that wait to become one log object.</summary>
-/// <param name="Source">The bucket that is logged.</param>
-/// <param name="Target">Where the object goes, and how it is named.</param>
-/// <param name="Day">Day of the lines, where the object's name tells it.</param>
-/// <param name="Lines">The lines.</param>
+/// <summary>Buffered access log lines that will be written as one object.</summary>
+/// <param name="Target">The target bucket and key format.</param>
+/// <param name="Day">The event date, if log keys are partitioned by event time.</param>
 internal sealed record PendingLog(BucketRecord Source, LoggingConfiguration Target, DateOnly? Day, ArrayBufferWriter<byte> Lines);
 
-/// <summary>
-/// Collects the lines of all buckets that are logged. Thread safe. Bounded: what comes when it is full is dropped and counted, as S3 promises the lines
-/// of its logs to nobody.
-/// </summary>
+/// <summary>A bounded, thread-safe buffer of bucket access logs. When full, it drops and counts new lines; S3 log delivery is also best effort.</summary>
 internal sealed class AccessLogBuffer : IDisposable
 {
     private const long MaxBytes = 64L << 20;
@@ -28,11 +23,8 @@ internal sealed class AccessLogBuffer : IDisposable
     private long _bytes;
     private long _dropped;
 
-    /// <summary>Adds a line of a bucket.</summary>
-    /// <param name="source">The bucket.</param>
-    /// <param name="target">Its logging configuration.</param>
-    /// <param name="received">When the request came.</param>
-    /// <param name="line">The line, with its end.</param>
+    /// <summary>Buffers a log line for a bucket.</summary>
+    /// <param name="line">The line, including its newline.</param>
     public void Add(BucketRecord source, LoggingConfiguration target, DateTimeOffset received, string line)
     {
         DateOnly? day = target.KeyFormat == LogKeyFormat.PartitionedByEventTime ? DateOnly.FromDateTime(received.UtcDateTime) : null;
@@ -58,8 +50,8 @@ internal sealed class AccessLogBuffer : IDisposable
         }
     }
 
-    /// <summary>Takes all lines out.</summary>
-    /// <param name="dropped">How many were dropped since the last time.</param>
+    /// <summary>Removes and returns all buffered logs.</summary>
+    /// <param name="dropped">The number of lines dropped since the previous call.</param>
     public ImmutableArray<PendingLog> Take(out long dropped)
     {
         lock (_gate)
@@ -71,7 +63,7 @@ internal sealed class AccessLogBuffer : IDisposable
         }
     }
 
-    /// <summary>Waits until so much has come together that it should be delivered before its time.</summary>
+    /// <summary>Waits until the buffer reaches the threshold for an early flush.</summary>
     public Task WaitUntilFullAsync(CancellationToken cancellationToken) => _full.WaitAsync(cancellationToken);
 
     public void Dispose() => _full.Dispose();

@@ -10,8 +10,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// One line of a bucket's access log: https://docs.aws.amazon.com/AmazonS3/latest/userguide/LogFormat.html. Fields are parted by spaces, so what
-/// clients send is escaped: nobody can write another field or line. Signatures, session tokens and keys of customers are left out.
+/// Formats a bucket access log line (https://docs.aws.amazon.com/AmazonS3/latest/userguide/LogFormat.html). Client input is escaped to prevent log
+/// injection. Signatures, session tokens and SSE-C keys are redacted.
 /// </summary>
 internal static class AccessLogLine
 {
@@ -20,17 +20,12 @@ internal static class AccessLogLine
         "X-Amz-Signature", "X-Amz-Security-Token", "Signature", EncryptionHeaders.CustomerKeyValue, EncryptionHeaders.SourceCustomerKey,
     ];
 
-    /// <summary>The line, with its end.</summary>
-    /// <param name="bucket">The bucket that is logged.</param>
-    /// <param name="exchange">The request.</param>
-    /// <param name="response">Its answer.</param>
-    /// <param name="received">When the request came.</param>
-    /// <param name="duration">How long it took.</param>
+    /// <summary>Returns the line, including its newline.</summary>
     public static string Format(BucketRecord bucket, Exchange exchange, S3Response response, DateTimeOffset received, TimeSpan duration)
     {
         var (context, incoming) = (exchange.Context, exchange.Incoming ?? throw new InvalidOperationException("Only parsed requests are logged."));
 
-        // What a proxy agreed on with this server says nothing of the client's connection.
+        // Behind a proxy, the TLS details describe the proxy's connection, not the client's.
         var tls = context.Features.Get<ForwardedFeature>() is null ? context.Features.Get<ITlsHandshakeFeature>() : null;
         string[] fields =
         [
@@ -120,7 +115,7 @@ internal static class AccessLogLine
             : target[..(question + 1)] + string.Join('&', target[(question + 1)..].Split('&').Select(pair =>
             {
                 var equals = pair.IndexOf('=', StringComparison.Ordinal);
-                // As the server reads names: a name that is escaped hides nothing.
+                // Decode the name so that percent-encoding cannot bypass redaction.
                 return equals >= 0 && Secrets.Contains(Uri.UnescapeDataString(pair[..equals]), StringComparer.OrdinalIgnoreCase) ? pair[..equals] + "=REDACTED" : pair;
             }));
     }

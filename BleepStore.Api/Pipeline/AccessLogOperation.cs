@@ -4,7 +4,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>Names requests as S3's access logs do: <c>REST.GET.OBJECT</c>, <c>REST.PUT.PART</c> …</summary>
+/// <summary>Maps requests to S3 access log operation names, such as <c>REST.GET.OBJECT</c>.</summary>
 internal static class AccessLogOperation
 {
     private static readonly FrozenDictionary<string, string> Subresources = new Dictionary<string, string>(StringComparer.Ordinal)
@@ -34,9 +34,8 @@ internal static class AccessLogOperation
         ["website"] = "WEBSITE",
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
-    /// <summary>The name of a request.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="definition">Its operation; null where there is none.</param>
+    /// <summary>Returns the operation name for a request.</summary>
+    /// <param name="definition">The matched operation, or null if routing failed.</param>
     public static string Of(IncomingRequest request, S3OperationDefinition? definition)
     {
         var resource = request.Key is null ? "BUCKET" : "OBJECT";
@@ -56,6 +55,6 @@ internal static class AccessLogOperation
         return $"REST.{(definition.Header == "x-amz-copy-source" ? "COPY" : definition.Method)}.{name}";
     }
 
-    // What a client calls its method goes into a line of words.
+    // The method is client input and must not break the log format.
     private static string Word(string method) => method.All(char.IsAsciiLetterUpper) ? method : "UNKNOWN";
 }

@@ -13,8 +13,8 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// The path of every request to IAM or STS, which come to the S3 endpoint as a form posted to its root: read, authenticate, route, authorise,
-/// answer. The body is read first, for the signature covers it.
+/// Handles IAM and STS requests, which are forms posted to the root of the S3 endpoint. The body is read before authentication because the signature
+/// covers it.
 /// </summary>
 internal sealed partial class QueryPipeline(
     S3RequestParser parser,
@@ -27,7 +27,7 @@ internal sealed partial class QueryPipeline(
 {
     private const int MaxFormBytes = 256 * 1024;
 
-    // Far more than any action has; looking one up walks them all.
+    // Parameter lookup is linear, so cap the count well above what any action needs.
     private const int MaxParameters = 1000;
     private const string FormType = "application/x-www-form-urlencoded";
 
@@ -37,14 +37,14 @@ internal sealed partial class QueryPipeline(
     private readonly IRequestObserver[] _observers = [.. observers];
     private readonly RequestIds _requestIds = new();
 
-    /// <summary>True for a form posted to the root of the endpoint: no operation of S3 looks like that.</summary>
+    /// <summary>Returns true for a URL-encoded form posted to the root, which no S3 operation uses.</summary>
     public bool Takes(HttpContext context)
         => HttpMethods.IsPost(context.Request.Method)
             && context.Request.Path == "/"
             && context.Request.ContentType?.StartsWith(FormType, StringComparison.OrdinalIgnoreCase) == true
             && parser.FindHostBucket(context.Request.Headers.Host.ToString()) is null;
 
-    /// <summary>Answers one request; never throws for what a client can cause.</summary>
+    /// <summary>Handles a request. Client errors become responses and are never thrown.</summary>
     public async Task InvokeAsync(HttpContext context)
     {
         var started = time.GetTimestamp();
@@ -94,11 +94,11 @@ internal sealed partial class QueryPipeline(
         exchange.Service = QueryService.OfVersion(form["Version"]) ?? exchange.Service;
         if (form["Action"] is "AssumeRoleWithSAML")
         {
-            // It comes without a signature, and who it is would be said by a provider that this server does not know.
+            // This action is unsigned, so report it as unsupported before verifying a signature.
             return QueryErrors.NotImplemented.Because("This server has no SAML providers: use AssumeRoleWithWebIdentity, or AssumeRole with an access key.");
         }
 
-        // STS alone has such an action, whatever a signature that nobody asked for is made for.
+        // Only STS has unsigned actions. Any signature on them is ignored.
         var (service, caller) = IsUnsigned(form["Action"])
             ? (QueryService.Sts, Caller.Anonymous.Instance)
             : await VerifyAsync(incoming, body, cancellationToken);
@@ -137,7 +137,7 @@ internal sealed partial class QueryPipeline(
                 throw new QueryException(QueryErrors.MalformedInput.Because($"The form is longer than {MaxFormBytes} bytes."));
             }
 
-            // Memory grows with the bytes that come, not with those that were promised.
+            // Grow the buffer as data arrives instead of trusting Content-Length.
             Array.Resize(ref bytes, length == bytes.Length ? 2 * length : bytes.Length);
         }
 
@@ -189,13 +189,13 @@ internal sealed partial class QueryPipeline(
         503 => QueryErrors.ServiceUnavailable,
         >= 500 => QueryErrors.InternalFailure,
 
-        // A body that is none, or does not come.
+        // The body was malformed or timed out.
         _ => QueryErrors.MalformedInput.Because(error.Message),
     };
 
     private static string LogText(string name) => name.Length > 128 ? name[..128] : name;
 
-    /// <summary>What is learned of a request on its way.</summary>
+    /// <summary>State collected while processing a request.</summary>
     private sealed class QueryExchange(string requestId)
     {
         public string RequestId { get; } = requestId;

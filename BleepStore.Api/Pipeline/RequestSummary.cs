@@ -1,13 +1,13 @@
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>One finished S3 request as metrics and the access log see it.</summary>
+/// <summary>Describes a completed S3 request for metrics and access logging.</summary>
 internal readonly record struct RequestSummary
 {
     public required string RequestId { get; init; }
 
     public required string Method { get; init; }
 
-    /// <summary>AWS name of the operation; null when routing refused the request.</summary>
+    /// <summary>The AWS operation name, or null if routing failed.</summary>
     public required string? Operation { get; init; }
 
     /// <summary><c>/</c>, <c>/{bucket}</c> or <c>/{bucket}/{key}</c>: bounded, for metric labels.</summary>
@@ -36,7 +36,7 @@ internal readonly record struct RequestSummary
     public required string? UserAgent { get; init; }
 }
 
-/// <summary>Told of every finished S3 request: metrics, access log. Must neither block nor throw.</summary>
+/// <summary>Observes completed S3 requests. Implementations must not block or throw.</summary>
 internal interface IRequestObserver
 {
     void Completed(in RequestSummary summary);

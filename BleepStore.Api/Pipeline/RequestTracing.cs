@@ -2,19 +2,18 @@ using System.Diagnostics;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>Makes the spans of a request: one named for its operation, and below it one for each thing it asks metadata or storage.</summary>
+/// <summary>Creates a span for each operation, with child spans for metadata and storage calls.</summary>
 internal static class RequestTracing
 {
-    /// <summary>Name of the source, for exporters.</summary>
     public const string SourceName = "BleepStore";
 
     private static readonly ActivitySource Source = new(SourceName);
 
-    /// <summary>False when nobody collects spans: then none is made.</summary>
+    /// <summary>Whether a trace listener is attached.</summary>
     public static bool IsEnabled => Source.HasListeners();
 
-    /// <summary>Names the web server's span of the running request, which knows no routes of ours and so has none.</summary>
-    /// <param name="name">One of few: an operation or a route, never a path with names of others in it.</param>
+    /// <summary>Names the ASP.NET Core request span, which has no route name because endpoint routing is not used.</summary>
+    /// <param name="name">A low-cardinality name, such as an operation or route template.</param>
     public static void Name(string name)
     {
         if (Activity.Current is { Kind: ActivityKind.Server, IsAllDataRequested: true } request)
@@ -23,7 +22,7 @@ internal static class RequestTracing
         }
     }
 
-    /// <summary>Keeps the running request out of the traces, with all that its caller asks for from now on: a probe comes every few seconds.</summary>
+    /// <summary>Excludes the current request and its child calls from tracing. Used for frequent probes.</summary>
     public static void Omit()
     {
         if (Activity.Current is { Kind: ActivityKind.Server } request)
@@ -33,12 +32,12 @@ internal static class RequestTracing
         }
     }
 
-    /// <summary>Begins the span of a request; null when nobody listens.</summary>
+    /// <summary>Starts an operation span. Returns null if there is no listener.</summary>
     public static Activity? Start(string operation, string requestId, string? bucket)
     {
         Name(operation);
 
-        // Below the web server's span this one is a part of it; alone it is the server's.
+        // Without an ASP.NET Core parent span, this becomes the server span.
         var activity = Source.StartActivity(operation, Activity.Current is null ? ActivityKind.Server : ActivityKind.Internal);
         if (activity is { IsAllDataRequested: true })
         {
@@ -69,7 +68,7 @@ internal static class RequestTracing
             activity.SetTag("s3.bytes_sent", summary.BytesSent);
         }
 
-        // What the client did wrong is no error of the server's.
+        // Client errors do not mark the span as failed.
         if (summary.Status >= 500)
         {
             activity.SetStatus(ActivityStatusCode.Error, summary.ErrorCode);
@@ -78,11 +77,11 @@ internal static class RequestTracing
         activity.Dispose();
     }
 
-    /// <summary>Span of one query or command of a request; disposed when it is answered. Work without a request has none.</summary>
+    /// <summary>Starts a span for a metadata call. Returns null outside a traced request.</summary>
     public static Activity? StartMetadata(string name)
         => Activity.Current is null || !IsEnabled ? null : Source.StartActivity("metadata " + name, ActivityKind.Internal);
 
-    /// <summary>Span of one thing a request asks of a storage backend; disposed when it is done.</summary>
+    /// <summary>Starts a span for a storage call. Returns null outside a traced request.</summary>
     public static Activity? StartStorage(string backend, string name)
     {
         var activity = Activity.Current is null || !IsEnabled ? null : Source.StartActivity("storage " + name, ActivityKind.Internal);

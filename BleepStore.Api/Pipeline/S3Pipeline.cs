@@ -16,7 +16,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>The path of every S3 request, top to bottom: parse, route, authenticate, authorise, handle, write.</summary>
+/// <summary>Processes an S3 request: parses, routes, authenticates, authorizes, runs the handler and writes the response.</summary>
 internal sealed partial class S3Pipeline(
     S3RequestParser parser,
     S3Router router,
@@ -39,7 +39,7 @@ internal sealed partial class S3Pipeline(
     private readonly IRequestObserver[] _observers = [.. observers];
     private readonly RequestIds _requestIds = new();
 
-    /// <summary>Answers one request; never throws for what a client can cause.</summary>
+    /// <summary>Handles a request. Client errors become responses and are never thrown.</summary>
     public async Task InvokeAsync(HttpContext context)
     {
         var started = time.GetTimestamp();
@@ -50,11 +50,11 @@ internal sealed partial class S3Pipeline(
         {
             response = await AnswerAsync(exchange, context.RequestAborted);
 
-            // From now on the client sets the pace: only what its answer is made of waits for it.
+            // The client may read slowly, so pin only the data that the response needs.
             exchange.Reader?.KeepOnly(response.Reads);
             if (response.Status is >= 400 and (< 500 or 501) && exchange.Bucket is null && exchange.Incoming?.Bucket is { } bucket)
             {
-                // Who is not known, or asks for what is not there, stands in the bucket's access log like everybody else.
+                // Look up the bucket so that requests rejected before authorization also appear in its access log.
                 exchange.Bucket = await metadata.FindBucketAsync(bucket, context.RequestAborted);
             }
 
@@ -68,7 +68,7 @@ internal sealed partial class S3Pipeline(
         }
         catch (Exception e)
         {
-            // The head is out already, or the connection broke: all that is left is to cut it, so that nobody takes a part for the whole.
+            // The headers were sent or the connection failed. Abort so that the client cannot mistake a partial body for a complete one.
             response = S3Errors.InternalError;
             damage.Note(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
             Log.ResponseFailed(logger, exchange.RequestId, e);
@@ -82,10 +82,9 @@ internal sealed partial class S3Pipeline(
         Observe(exchange, response, time.GetElapsedTime(started));
     }
 
-    /// <summary>Answers in the place of the web server, which could not read what the client sent.</summary>
-    /// <param name="context">A request that stands for it.</param>
-    /// <param name="error">What is wrong with it.</param>
-    /// <param name="requestLine">The line it began with, for the log.</param>
+    /// <summary>Writes an S3 error for a request that Kestrel could not parse.</summary>
+    /// <param name="context">The placeholder request.</param>
+    /// <param name="requestLine">The original request line, for logging.</param>
     public async Task RefuseAsync(HttpContext context, S3Error error, string requestLine)
     {
         var started = time.GetTimestamp();
@@ -110,7 +109,7 @@ internal sealed partial class S3Pipeline(
             var (definition, handler, refusal) = router.Route(incoming);
             if (refusal?.Status == StatusCodes.Status400BadRequest)
             {
-                // What means nothing is refused as that, whoever sends it.
+                // Malformed requests are rejected before authentication.
                 return refusal;
             }
 
@@ -142,7 +141,7 @@ internal sealed partial class S3Pipeline(
             await SettleAsync(definition, cancellationToken);
             if (!definition.TakesBody)
             {
-                // Whoever waits for a body reads nothing that could be collected; what comes after it is registered on its own.
+                // A slow upload must not block garbage collection, so handlers that take a body register their own reads afterward.
                 exchange.Reader = readers.Enter(metadata.PublishedSequence);
             }
 
@@ -168,7 +167,7 @@ internal sealed partial class S3Pipeline(
         }
     }
 
-    /// <summary>Lets what was accepted before be carried out first, since a change may be about the same objects.</summary>
+    /// <summary>Applies queued writes before another mutation, which may affect the same objects.</summary>
     private ValueTask SettleAsync(S3OperationDefinition definition, CancellationToken cancellationToken)
         => definition.Method is "GET" or "HEAD" || definition == PutObject.Definition ? ValueTask.CompletedTask : writes.SettleAsync(cancellationToken);
 
@@ -184,18 +183,18 @@ internal sealed partial class S3Pipeline(
         return response;
     }
 
-    /// <summary>The error that an exception means to the client.</summary>
+    /// <summary>Maps an exception to an error response.</summary>
     private async ValueTask<S3Response> FailAsync(Exchange exchange, Exception e, CancellationToken cancellationToken)
     {
         damage.Note(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
         var error = ExceptionErrors.Map(e);
-        // What is not implemented or does not fit was refused, not failed: the access log tells of it.
+        // 501 and 507 are expected rejections and appear only in the access log.
         if (error.Status is >= 500 and not (501 or 507))
         {
             Log.RequestFailed(logger, exchange.RequestId, exchange.Definition?.Name, error.Code, e);
         }
 
-        // A client that signed for another region asks the answer where the bucket is.
+        // A client that signed for the wrong region retries with the region from the response.
         if (error.Code == S3Errors.AuthorizationHeaderMalformed.Code && exchange.Incoming?.Bucket is { } bucket)
         {
             exchange.Region = (await metadata.FindBucketAsync(bucket, cancellationToken))?.Region;
@@ -207,7 +206,7 @@ internal sealed partial class S3Pipeline(
     private static bool IsOfBrowser(IncomingRequest incoming)
         => incoming.IsWebsite || incoming.Headers.Origin.Count > 0 || incoming.Method == "OPTIONS";
 
-    /// <summary>What browsers ask: preflights and pages of websites. Null for all other requests, of which it is noted whether a page makes them.</summary>
+    /// <summary>Handles CORS preflight and website requests. For other requests, records the CORS headers and returns null.</summary>
     private async ValueTask<S3Response?> AnswerBrowserAsync(Exchange exchange, IncomingRequest incoming, CancellationToken cancellationToken)
     {
         if (incoming.Method == "OPTIONS")
@@ -266,13 +265,13 @@ internal sealed partial class S3Pipeline(
 
     private static partial class Log
     {
-        [LoggerMessage(1001, LogLevel.Debug, "Request {RequestId}: the client went away: {Reason}")]
+        [LoggerMessage(1001, LogLevel.Debug, "Request {RequestId}: client disconnected: {Reason}")]
         public static partial void ClientGone(ILogger logger, string requestId, string reason);
 
-        [LoggerMessage(1005, LogLevel.Information, "Request {RequestId} from {Remote} cannot be read: {Reason} It began with: {RequestLine}")]
+        [LoggerMessage(1005, LogLevel.Information, "Malformed request {RequestId} from {Remote}: {Reason} Request line: {RequestLine}")]
         public static partial void Unreadable(ILogger logger, string requestId, string remote, string reason, string requestLine);
 
-        [LoggerMessage(1002, LogLevel.Error, "Request {RequestId}: the response was cut off")]
+        [LoggerMessage(1002, LogLevel.Error, "Request {RequestId}: failed to write the response; connection aborted")]
         public static partial void ResponseFailed(ILogger logger, string requestId, Exception exception);
 
         [LoggerMessage(1003, LogLevel.Error, "Request {RequestId}: {Operation} failed with {Code}")]
@@ -280,7 +279,7 @@ internal sealed partial class S3Pipeline(
     }
 }
 
-/// <summary>What the pipeline learns of a request on its way, for the answer's headers and the observers.</summary>
+/// <summary>State collected while processing a request, used for response headers and observers.</summary>
 internal sealed class Exchange(HttpContext context, string requestId)
 {
     public HttpContext Context { get; } = context;
@@ -293,26 +292,26 @@ internal sealed class Exchange(HttpContext context, string requestId)
 
     public Caller? Caller { get; set; }
 
-    /// <summary>The request once its sender is known.</summary>
+    /// <summary>The request after authentication.</summary>
     public VerifiedRequest? Verified { get; set; }
 
-    /// <summary>The bucket it is about, where there is one.</summary>
+    /// <summary>The target bucket, if it exists.</summary>
     public BucketRecord? Bucket { get; set; }
 
-    /// <summary>The request's span; null when nobody collects spans.</summary>
+    /// <summary>The operation span, or null if tracing is disabled.</summary>
     public Activity? Activity { get; set; }
 
-    /// <summary>Region of the bucket, shown on the answers about it.</summary>
+    /// <summary>The value of the <c>x-amz-bucket-region</c> response header.</summary>
     public string? Region { get; set; }
 
-    /// <summary>What a browser is told of the answer; null where no page of another origin asks.</summary>
+    /// <summary>The CORS response headers, if any.</summary>
     public CrossOriginAnswer? CrossOrigin { get; set; }
 
-    /// <summary>True when the request is charged to who sent it.</summary>
+    /// <summary>Whether Requester Pays applies.</summary>
     public bool IsRequesterCharged { get; set; }
 
     public long BytesSent { get; set; }
 
-    /// <summary>Keeps what the request looks up, and then what its answer still reads; null while it reads nothing.</summary>
+    /// <summary>Pins the data that the request reads against garbage collection. Null until it reads.</summary>
     public ReaderRegistry.Registration? Reader { get; set; }
 }

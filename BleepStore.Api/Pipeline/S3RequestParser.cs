@@ -5,20 +5,18 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>
-/// Reads bucket, key and query from the raw request target: the server's own path removes dot segments, which would name another key.
-/// </summary>
+/// <summary>Parses the bucket, key and query from the raw request target. Kestrel's normalized path removes dot segments, which would change the key.</summary>
 internal sealed class S3RequestParser(ImmutableArray<string> domains, params ImmutableArray<string> websiteDomains)
 {
-    /// <summary>The length of a request whose Content-Length is none. More bytes than ever come, so that nothing after its head is taken for a request.</summary>
+    /// <summary>Represents an invalid Content-Length. The value is so large that subsequent data is never parsed as another request.</summary>
     public const long NoLength = long.MaxValue;
 
     // The longest suffix wins, so that s3.example.com is found before example.com.
     private readonly ImmutableArray<string> _domains = [.. domains.OrderByDescending(domain => domain.Length)];
     private readonly ImmutableArray<string> _websiteDomains = [.. websiteDomains.OrderByDescending(domain => domain.Length)];
 
-    /// <summary>Parses the head of a request.</summary>
-    /// <exception cref="S3Exception">InvalidURI, KeyTooLongError, or InvalidRequest for a Content-Length that is none.</exception>
+    /// <summary>Parses the request line and headers.</summary>
+    /// <exception cref="S3Exception">InvalidURI, KeyTooLongError, or InvalidRequest for an invalid Content-Length.</exception>
     public IncomingRequest Parse(HttpContext context, string requestId)
     {
         if (context.Request.ContentLength == NoLength)
@@ -54,7 +52,7 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
         };
     }
 
-    /// <summary>The bucket that a host names in virtual-host style or as a website; null when the host is a domain itself or none of them.</summary>
+    /// <summary>Returns the bucket in a virtual-hosted-style or website host name, or null if there is none.</summary>
     public string? FindHostBucket(ReadOnlySpan<char> host) => FindHostBucket(host, _websiteDomains) ?? FindHostBucket(host, _domains);
 
     private static string? FindHostBucket(ReadOnlySpan<char> host, ImmutableArray<string> domains)
@@ -82,7 +80,7 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
     {
         if (!target.StartsWith('/'))
         {
-            // Absolute form: the host header was already taken from it by the server.
+            // For an absolute-form target, Kestrel has already extracted the host.
             var scheme = target.IndexOf("://", StringComparison.Ordinal);
             if (scheme < 0)
             {

@@ -6,20 +6,20 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>The one place that puts answers on the wire: common headers, XML, errors, bytes.</summary>
+/// <summary>Writes all S3 responses: common headers, XML documents, errors and object data.</summary>
 internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage damage, ILogger<S3ResponseWriter> logger)
 {
     private const int FirstBytes = 64 * 1024;
 
-    // Two frames: each chunk is handed to the thread that sends and waited for, which costs as much as reading one.
+    // Two frames per flush, because handing a chunk to the socket thread costs as much as reading one frame.
     private const int ChunkBytes = 128 * 1024;
 
-    /// <summary>How long an answer may take before the connection is kept alive with white space, as AWS does for Copy and Complete.</summary>
+    /// <summary>The interval between keep-alive spaces during slow CopyObject and CompleteMultipartUpload requests, which AWS also sends.</summary>
     internal TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Writes the whole answer and returns what it came to: that of late work, or the error that the first bytes turned out to be. Throws what went
-    /// wrong after the head was sent; the caller cuts the connection.
+    /// Writes a response and returns the one actually sent, which differs if it was deferred or the first read failed. Throws on failures after the
+    /// headers are sent; the caller must then abort the connection.
     /// </summary>
     public async ValueTask<S3Response> WriteAsync(HttpContext context, Exchange exchange, S3Response response)
     {
@@ -60,7 +60,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
         headers.Server = "BleepStore";
         headers["x-amz-request-id"] = exchange.RequestId;
         headers["x-amz-id-2"] = RequestIds.HostId(exchange.RequestId);
-        // A client that asks about a bucket learns where it is, and one that was refused where to ask.
+        // Include the region in bucket-level responses and errors so that clients can redirect.
         if (exchange.Region is { } region && (response.Error is not null || exchange.Incoming?.Key is null))
         {
             headers["x-amz-bucket-region"] = region;
@@ -82,7 +82,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
             headers.RetryAfter = "1";
         }
 
-        // A client that was not told to go on may send its body or not: what follows on this connection could not be understood.
+        // Without a 100 Continue, the client may or may not send the body, so the connection cannot be reused.
         if (response.Error is not null && context.Request.Headers.Expect.Count > 0)
         {
             headers.Connection = "close";
@@ -110,7 +110,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
             document.WriteTo(context.Response.BodyWriter);
         }
 
-        // The connection's own blocks hold the document while its client reads: they serve all answers, the pieces of a document only the next one.
+        // The document's pooled buffers are released before the flush so that a slow client does not hold them.
         await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
 
@@ -145,7 +145,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
         document.End();
     }
 
-    // What a client sent comes back in its error; a document that no parser takes would hide the code.
+    // Errors echo client input. Replace invalid XML characters so that the client can still parse the error code.
     private static string ToXmlText(string value)
         => string.Create(value.Length, value, static (text, source) =>
         {
@@ -162,7 +162,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
         var count = 0;
         if (remaining > 0)
         {
-            // The first read comes before the head: damage found there is still an honest error.
+            // Read before sending the headers so that corruption in the first frame produces a proper error response.
             var first = ArrayPool<byte>.Shared.Rent(FirstBytes);
             try
             {
@@ -229,7 +229,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
         }
         finally
         {
-            // A client that went away cancels the work, but what it reads must stay until it has ended.
+            // A disconnect cancels the work, but its source data must stay pinned until it finishes.
             await ((Task)late).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -265,7 +265,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
 
     private static partial class Log
     {
-        [LoggerMessage(1011, LogLevel.Error, "Request {RequestId}: the bytes could not be read")]
+        [LoggerMessage(1011, LogLevel.Error, "Request {RequestId}: failed to read object data")]
         public static partial void Unreadable(ILogger logger, string requestId, Exception exception);
     }
 }

@@ -8,8 +8,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// Finds the operation of a request from the definitions alone. A subresource that the chosen operation does not claim is 501, never a
-/// fall-through: <c>DELETE /bucket?policy</c> must not delete the bucket.
+/// Matches requests to operation definitions. An unhandled subresource returns 501 and never falls through, so that <c>DELETE /bucket?policy</c>
+/// cannot delete the bucket.
 /// </summary>
 internal sealed class S3Router
 {
@@ -24,11 +24,11 @@ internal sealed class S3Router
         ],
         StringComparer.Ordinal);
 
-    // Signature parameters are never a subresource, whatever they hold.
+    // Signature parameters are never subresources, even when empty.
     private static readonly FrozenSet<string> SignatureParameters = FrozenSet.ToFrozenSet(
         ["AWSAccessKeyId", "Expires", "Signature", "x-id"], StringComparer.Ordinal);
 
-    // A request by any other method is none that S3 can read.
+    // S3 treats any other method as a malformed request.
     private static readonly FrozenSet<string> Methods = FrozenSet.ToFrozenSet(["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PATCH"], StringComparer.Ordinal);
 
     private readonly FrozenDictionary<(string Method, S3Resource Resource), ImmutableArray<Candidate>> _candidates;
@@ -43,7 +43,7 @@ internal sealed class S3Router
                 group => group.OrderByDescending(candidate => candidate.Definition.Query.Length + (candidate.Definition.Header is null ? 0 : 1)).ToImmutableArray());
     }
 
-    /// <summary>The operation that a request asks for, or why there is none.</summary>
+    /// <summary>Returns the matching operation or an error.</summary>
     public (S3OperationDefinition? Definition, IS3Handler? Handler, S3Error? Refusal) Route(IncomingRequest request)
     {
         if (!Methods.Contains(request.Method))
@@ -68,7 +68,7 @@ internal sealed class S3Router
             }
         }
 
-        // AWS takes a list of keys at the path of a key, too, and deletes those that it lists.
+        // AWS also accepts DeleteObjects at an object path and deletes the keys listed in the body.
         var addressee = subresource?.Name == "delete" ? S3Resource.Bucket : resource;
         var chosen = _candidates.TryGetValue((request.Method, addressee), out var candidates)
             ? candidates.FirstOrDefault(candidate => IsOf(candidate.Definition, subresource) && Matches(candidate.Definition, request))
@@ -88,7 +88,7 @@ internal sealed class S3Router
                 : S3Errors.MethodNotAllowed.With("Method", request.Method).With("ResourceType", resource.ToString().ToUpperInvariant()));
     }
 
-    /// <summary>The methods that what the request names can be asked with: the value of <c>Allow</c>. Null where there are none.</summary>
+    /// <summary>Returns the <c>Allow</c> header value for the requested resource, or null if it supports no methods.</summary>
     public string? AllowedMethods(IncomingRequest request)
     {
         var resource = ResourceOf(request);
@@ -141,7 +141,7 @@ internal sealed class S3Router
             || parameter.Name.Equals(definition.Header, StringComparison.OrdinalIgnoreCase);
     }
 
-    // Something is copied by PUT alone; a source that anything else names was meant for another request.
+    // Only PUT requests can copy, so a copy source on these methods is an error.
     private static S3Error? RefuseCopySource(IncomingRequest request, Subresource? subresource)
         => request.Method is "GET" or "HEAD" or "DELETE" || (request.Method == "POST" && subresource?.Name == "uploadId")
             ? request.Header(CopySource.Header) is { } source
@@ -155,13 +155,13 @@ internal sealed class S3Router
         return condition.AsSpan(0, equals < 0 ? condition.Length : equals);
     }
 
-    // A copy source that is no header, for nobody signed it, would make a PutObject of what is meant as a copy.
+    // An unsigned copy source in the query is not promoted to a header. Ignoring it would turn the copy into a PutObject.
     private static bool IsRefusedUnclaimed(string method, QueryParameter parameter)
         => (Subresources.Contains(parameter.Name) && !IsIgnored(method, parameter))
             || parameter.Name.Equals("x-amz-copy-source", StringComparison.OrdinalIgnoreCase)
             || IsUnknownSubresource(method, parameter);
 
-    // It tells two listings apart and means nothing to what else reads.
+    // list-type only selects the ListObjects version. Other reads ignore it.
     private static bool IsIgnored(string method, QueryParameter parameter) => parameter.Name == "list-type" && method is ("GET" or "HEAD");
 
     private static bool IsUnknownSubresource(string method, QueryParameter parameter)

@@ -4,27 +4,23 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>
-/// A query parameter that selects an operation on AWS, whatever its value: what its refusals call it, and the methods that AWS has for it. A request
-/// has one at most.
-/// </summary>
-/// <param name="Name">The parameter.</param>
-/// <param name="Type">What a refused method is told it is: <c>ResourceType</c>.</param>
-/// <param name="Methods">The methods that are an operation.</param>
+/// <summary>A query parameter whose presence selects an S3 operation. A request can have at most one.</summary>
+/// <param name="Type">The <c>ResourceType</c> reported in a MethodNotAllowed error.</param>
+/// <param name="Methods">The HTTP methods that AWS supports.</param>
 internal sealed record Subresource(string Name, string Type, params ImmutableArray<string> Methods)
 {
-    /// <summary>Part number and upload id together are one, and that of UploadPart.</summary>
+    /// <summary>The combination of partNumber and uploadId, which selects UploadPart.</summary>
     public static readonly Subresource Part = new("partNumber", "PART", "PUT");
 
     private const string PartNumber = "partNumber";
     private const string WholePart = "part";
     private const string NoVersions = "This operation does not accept a version-id.";
 
-    /// <summary>Those of an object's, which are of the version that a request names.</summary>
+    /// <summary>Object subresources that accept a version ID.</summary>
     private static readonly FrozenSet<string> OfVersions = FrozenSet.ToFrozenSet(
         ["acl", "annotation", "attributes", "encryption", "legal-hold", "restore", "retention", "select", "tagging"], StringComparer.Ordinal);
 
-    // The order of methods is that of an answer's Allow.
+    // Methods are listed in Allow header order.
     private static readonly FrozenDictionary<string, Subresource> OfBuckets = Table(
     [
         new("abac", "BUCKET_ABAC", "GET", "PUT"),
@@ -82,14 +78,14 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
         new("uploadId", "UPLOAD", "DELETE", "GET", "POST"),
         new("uploads", "UPLOADS", "GET", "POST"),
 
-        // A bucket's, which AWS knows at the path of a key, too.
+        // Bucket subresources that AWS also recognizes on object paths.
         .. new[] { "accelerate", "cors", "inventory", "lifecycle", "location", "logging", "notification", "policy", "replication", "requestPayment", "versioning", "versions", "website" }
             .Select(name => OfBuckets[name]),
     ]);
 
-    /// <summary>What a request selects; null where it is about the bucket or object itself.</summary>
+    /// <summary>Returns the request's subresource, or null if it addresses the bucket or object itself.</summary>
     /// <param name="request">A request to a bucket or an object.</param>
-    /// <param name="refusal">Set where it selects more than one.</param>
+    /// <param name="refusal">Set if the request has conflicting subresources.</param>
     public static Subresource? Find(IncomingRequest request, out S3Error? refusal)
     {
         refusal = null;
@@ -114,7 +110,7 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
             return found;
         }
 
-        // By name, whatever order they were sent in.
+        // Sort the names so that parameter order does not matter.
         var names = request.Query.Parameters.Select(parameter => parameter.Name).Where(name => name == PartNumber || table.ContainsKey(name))
             .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).ToArray();
         if (names is [PartNumber, "uploadId"])
@@ -122,7 +118,7 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
             return Part;
         }
 
-        // GetPart says with the other two which.
+        // GetPart uses partNumber and uploadId to identify the part.
         if (names is [WholePart, PartNumber, "uploadId"])
         {
             return table[WholePart];
@@ -132,14 +128,12 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
         return null;
     }
 
-    /// <summary>Why a request cannot mean what it selects, whoever sends it: parameters that its operation does not take. Null where it can.</summary>
+    /// <summary>Returns an error if the request has parameters that its operation does not accept; otherwise, null.</summary>
     /// <param name="request">A request to a bucket or an object.</param>
-    /// <param name="subresource">What it selects.</param>
     public static S3Error? RefuseParameters(IncomingRequest request, Subresource? subresource)
         => (request.Key is null ? RefuseOnBucket(request, subresource) : RefuseOnObject(request, subresource))
             ?? (request.Query["website"] is { Length: > 0 } value ? S3Errors.Argument("website", value, "The website parameter must not have a value") : null);
 
-    /// <summary>The answer to a method that AWS does not have for it.</summary>
     public S3Error RefuseMethod(string method) => S3Errors.MethodNotAllowed.With("Method", method).With("ResourceType", Type);
 
     private static S3Error? RefuseOnBucket(IncomingRequest request, Subresource? subresource)
@@ -149,7 +143,7 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
             return S3Errors.InvalidRequest.Because("Object must have a valid key name.");
         }
 
-        // A form is not asked for versions.
+        // POST form uploads are exempt from the versionId check.
         if (request.Query["versionId"] is { } versionId && !(subresource is null && request.Method == "POST"))
         {
             return S3Errors.Argument(

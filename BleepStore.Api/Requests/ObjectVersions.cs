@@ -5,27 +5,26 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Requests;
 
-/// <summary>How requests name versions, how answers tell of them, and what is said where there is none to work on.</summary>
+/// <summary>Version ID validation, response headers and errors.</summary>
 internal static class ObjectVersions
 {
-    /// <summary>The query parameter that names a version.</summary>
     public const string Parameter = "versionId";
 
     private const string IdHeader = "x-amz-version-id";
     private const string MarkerHeader = "x-amz-delete-marker";
 
-    /// <summary>True for what a version could be named by: <c>null</c>, or an id that is like those given. AWS, too, knows its own from made-up ones.</summary>
+    /// <summary>Returns true for <c>null</c> or an ID in this server's format. AWS also distinguishes malformed IDs from unknown ones.</summary>
     public static bool IsWellFormed(string versionId) => versionId == ObjectRecord.NullVersion || VersionIds.CouldBeGiven(versionId);
 
-    /// <summary>The error for a version id that no version has or could have.</summary>
+    /// <summary>Returns the error for an unknown or malformed version ID.</summary>
     public static S3Error NoSuchVersion(string key, string versionId, string parameter = Parameter)
         => versionId.Length == 0 ? S3Errors.Argument(parameter, versionId, "Version id cannot be the empty string")
             : IsWellFormed(versionId) ? S3Errors.NoSuchVersion.With("Key", key).With("VersionId", versionId)
             : S3Errors.Argument(parameter, versionId, "Invalid version id specified");
 
-    /// <summary>The answer where the object or version that a request names is not there, or is a delete marker.</summary>
+    /// <summary>Returns the response for an object or version that is missing or is a delete marker.</summary>
     /// <param name="request">A request whose object is null.</param>
-    /// <param name="isMarkerRefused">True for operations that take a delete marker without its version id for the wrong thing, not for an absent one.</param>
+    /// <param name="isMarkerRefused">Whether a current delete marker returns MethodNotAllowed instead of NoSuchKey.</param>
     public static S3Response Missing(S3Request request, bool isMarkerRefused = false)
     {
         var versionId = request.Query[Parameter];
@@ -46,22 +45,22 @@ internal static class ObjectVersions
             .With(IdHeader, marker.VersionId);
     }
 
-    /// <summary>Tells which version was read or changed; nothing in a bucket that never had any.</summary>
+    /// <summary>Adds the version ID header unless the bucket is unversioned.</summary>
     public static S3Response WithVersion(this S3Response response, BucketRecord bucket, ObjectRecord version)
         => bucket.Versioning == VersioningState.Unversioned ? response : response.With(IdHeader, version.VersionId);
 
-    /// <summary>Tells which version an existing object has that was changed; nothing in a bucket that never had any.</summary>
+    /// <summary>Adds the modified version's ID unless the bucket is unversioned.</summary>
     public static S3Response WithChanged(this S3Response response, WriteOutcome outcome) => response.With(IdHeader, outcome.VersionId);
 
-    /// <summary>Tells the version that was written. As on AWS, one without an id of its own is not told.</summary>
+    /// <summary>Adds the new version's ID. As on AWS, the header is omitted for the null version.</summary>
     public static S3Response WithWritten(this S3Response response, WriteOutcome outcome)
         => outcome.VersionId is null or ObjectRecord.NullVersion ? response : response.With(IdHeader, outcome.VersionId);
 
-    /// <summary>Tells the version or delete marker that a delete removed or made.</summary>
+    /// <summary>Adds headers for the version or delete marker that was removed or created.</summary>
     public static S3Response WithDeleted(this S3Response response, WriteOutcome outcome)
         => response.With(IdHeader, outcome.VersionId).With(MarkerHeader, outcome.IsDeleteMarker ? "true" : null);
 
-    /// <summary>What a command gives to the ids of the versions it writes into a bucket: random where they get one.</summary>
+    /// <summary>Returns a random salt for new version IDs, or 0 if versioning is not enabled.</summary>
     public static long NewSalt(BucketRecord bucket)
     {
         if (bucket.Versioning != VersioningState.Enabled)

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Requests;
 
-/// <summary>Which S3 error the outcome of a command becomes: one line each.</summary>
+/// <summary>Maps command outcomes to S3 errors.</summary>
 internal static class OutcomeErrors
 {
     /// <summary>Null for success.</summary>
@@ -26,10 +26,10 @@ internal static class OutcomeErrors
         WriteStatus.ObjectChanged => S3Errors.OperationAborted,
         WriteStatus.ChangedDuringUpload => S3Errors.ConditionalRequestConflict.With("Key", name),
         WriteStatus.NotOwner => S3Errors.AccessDenied,
-        _ => throw new ArgumentOutOfRangeException(nameof(status), status, "An outcome without an error."),
+        _ => throw new ArgumentOutOfRangeException(nameof(status), status, "No S3 error is mapped to this status."),
     };
 
-    /// <summary>Null for success; names the request's key or bucket.</summary>
+    /// <summary>Returns an error that includes the request's key or bucket, or null on success.</summary>
     public static S3Error? Map(WriteOutcome outcome, S3Request request)
         => Map(outcome.Status, outcome.Status is WriteStatus.KeyMissing or WriteStatus.VersionMissing or WriteStatus.ChangedDuringUpload ? request.Key : request.Incoming.Bucket ?? "");
 }

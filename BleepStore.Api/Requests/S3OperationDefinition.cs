@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Requests;
 
-/// <summary>What an operation is addressed to.</summary>
+/// <summary>The kind of resource that an operation addresses.</summary>
 internal enum S3Resource
 {
     Service,
@@ -13,7 +13,7 @@ internal enum S3Resource
     Object,
 }
 
-/// <summary>What a request or response body holds.</summary>
+/// <summary>The format of a request or response body.</summary>
 internal enum S3BodyKind
 {
     None,
@@ -23,7 +23,7 @@ internal enum S3BodyKind
     Json,
 }
 
-/// <summary>A body as the API document describes it.</summary>
+/// <summary>Describes a body for the OpenAPI document.</summary>
 /// <param name="Kind">None, raw bytes, XML, JSON or a form.</param>
 /// <param name="Root">Name of the XML root element; empty otherwise.</param>
 internal sealed record S3Body(S3BodyKind Kind, string Root = "")
@@ -39,18 +39,16 @@ internal sealed record S3Body(S3BodyKind Kind, string Root = "")
 }
 
 /// <summary>
-/// Everything that is known about an S3 operation, once: router, authoriser, metrics, traces, events, API document and the
-/// table of <c>docs/operations.md</c> are derived from it.
+/// Declares an S3 operation. Routing, authorization, metrics, traces, events, the OpenAPI document and <c>docs/operations.md</c> are all derived from
+/// it.
 /// </summary>
-/// <param name="Name">The AWS name: class, file, metric tag, trace name and operationId.</param>
-/// <param name="Method">HTTP method.</param>
-/// <param name="Resource">What the path names.</param>
+/// <param name="Name">The AWS operation name, also used for the class, metric tag, span and operationId.</param>
 internal sealed record S3OperationDefinition(string Name, string Method, S3Resource Resource)
 {
     /// <summary>One sentence for the API document.</summary>
     public required string Summary { get; init; }
 
-    /// <summary>What of it is not there, in a few words for the support table; null where all of it is.</summary>
+    /// <summary>A short description of unsupported features, or null if fully supported.</summary>
     public string? Limitation { get; init; }
 
     /// <summary>Query parameters that select the operation: <c>uploads</c>, or with a value <c>list-type=2</c>.</summary>
@@ -59,7 +57,7 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     /// <summary>Header that selects the operation, e.g. <c>x-amz-copy-source</c>.</summary>
     public string? Header { get; init; }
 
-    /// <summary>Query parameters the operation understands beside those that select it.</summary>
+    /// <summary>Supported query parameters that do not affect routing.</summary>
     public ImmutableArray<string> OptionalQuery { get; init; } = [];
 
     /// <summary>Request headers the operation understands.</summary>
@@ -69,46 +67,45 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
 
     public S3Body ResponseBody { get; init; } = S3Body.None;
 
-    /// <summary>Status of the best answer; 404 where what is asked for cannot be set, and so is never there.</summary>
+    /// <summary>The normal response status. This is 404 for configurations that cannot be set.</summary>
     public int SuccessStatus { get; init; } = 200;
 
-    /// <summary>Type of the event a success causes (see the event types); null for none.</summary>
+    /// <summary>The event type published on success, if any.</summary>
     public string? Event { get; init; }
 
     /// <summary>
-    /// What S3 calls the event in notifications of buckets, of a removal without its last part; null for what it does not tell:
+    /// The S3 notification event name, if any. For removals, the last segment is omitted. See
     /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-how-to-event-types-and-destinations.html
     /// </summary>
     public string? Notification { get; init; }
 
-    /// <summary>Errors of its own, beside those every operation can answer.</summary>
+    /// <summary>Operation-specific errors, in addition to the common ones.</summary>
     public ImmutableArray<S3Error> Errors { get; init; } = [];
 
-    /// <summary>Why a request makes no sense from its sender, whatever his rights are; null where it always does.</summary>
+    /// <summary>Optional validation that runs after authentication and before authorization.</summary>
     public Func<VerifiedRequest, S3Error?>? Refuse { get; init; }
 
-    /// <summary>Rights the caller must have; all of them.</summary>
+    /// <summary>Returns the required permissions. The caller must have all of them.</summary>
     public required Func<IncomingRequest, ImmutableArray<Demand>> Demands { get; init; }
 
-    /// <summary>True where the request has a body to wait for.</summary>
     public bool TakesBody => RequestBody.Kind != S3BodyKind.None;
 
-    /// <summary>True where the body is a browser's form, whose fields stand for the headers and name the key.</summary>
+    /// <summary>True for a browser form upload, whose fields supply the headers and key.</summary>
     public bool TakesForm => RequestBody.Kind == S3BodyKind.Form;
 
-    /// <summary>Headers whose meaning needs a further right on the same key or bucket, which policies can deny or have to allow.</summary>
+    /// <summary>Headers that require an additional permission on the same key or bucket.</summary>
     public ImmutableArray<HeaderAction> HeaderActions { get; init; } = [];
 
-    /// <summary>True where conditions of policies speak of the document that is sent, so that it is read before they are asked.</summary>
+    /// <summary>Whether policy conditions can depend on the request body, which must then be read before authorization.</summary>
     public bool HasConditionsOnDocument { get; init; }
 
     /// <summary>True for the operations on multipart uploads.</summary>
     public bool IsMultipart { get; init; }
 
-    /// <summary>Tag of the API document: Service, Bucket, Object or MultipartUpload.</summary>
+    /// <summary>The OpenAPI tag: Service, Bucket, Object or MultipartUpload.</summary>
     public string Tag => IsMultipart ? "MultipartUpload" : Resource.ToString();
 
-    /// <summary>Path template, the label of metrics: <c>/</c>, <c>/{bucket}</c> or <c>/{bucket}/{key}</c>.</summary>
+    /// <summary>The path template used as a metric label.</summary>
     public string PathTemplate => Resource switch
     {
         S3Resource.Service => "/",
@@ -117,13 +114,12 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     };
 }
 
-/// <summary>A header that needs a right of its own.</summary>
-/// <param name="Header">The header.</param>
-/// <param name="Action">IAM action that it takes.</param>
-/// <param name="Neutral">A value that asks for nothing, and so takes no right; null where every value asks for something.</param>
+/// <summary>A header that requires an additional permission.</summary>
+/// <param name="Action">The required IAM action.</param>
+/// <param name="Neutral">An optional header value that has no effect and so requires no permission.</param>
 internal readonly record struct HeaderAction(string Header, string Action, string? Neutral = null)
 {
-    /// <summary>Those of CreateBucket: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html</summary>
+    /// <summary>Headers for CreateBucket: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html</summary>
     public static readonly ImmutableArray<HeaderAction> OfNewBucket =
     [
         new("x-amz-acl", "s3:PutBucketAcl"),
@@ -137,7 +133,7 @@ internal readonly record struct HeaderAction(string Header, string Action, strin
         new("x-amz-bucket-object-lock-enabled", "s3:PutBucketVersioning", Neutral: "false"),
     ];
 
-    /// <summary>Those of everything that makes an object.</summary>
+    /// <summary>Headers for operations that create an object.</summary>
     public static readonly ImmutableArray<HeaderAction> OfNewObject =
     [
         new("x-amz-acl", "s3:PutObjectAcl"),
@@ -150,59 +146,59 @@ internal readonly record struct HeaderAction(string Header, string Action, strin
     ];
 }
 
-/// <summary>One right that a request needs.</summary>
+/// <summary>A permission that a request requires.</summary>
 /// <param name="Action">IAM action, e.g. <c>s3:GetObject</c>.</param>
-/// <param name="Resource">Whose record decides; a bucket's also over its keys, where no object is looked at.</param>
-/// <param name="Permission">ACL permission that grants it on that bucket or object; null where only the owner has it.</param>
-/// <param name="Bucket">Bucket it is needed on; null for the service.</param>
-/// <param name="Key">Key it is needed on; null for a bucket or the service.</param>
+/// <param name="Resource">The resource whose owner and ACL are evaluated. Writes and deletes are evaluated against the bucket.</param>
+/// <param name="Permission">The equivalent ACL permission, or null if an ACL cannot grant it.</param>
+/// <param name="Bucket">The target bucket, or null for the service.</param>
+/// <param name="Key">The target key, or null for a bucket or the service.</param>
 internal sealed record Demand(string Action, S3Resource Resource, AclPermission? Permission = null, string? Bucket = null, string? Key = null)
 {
-    /// <summary>True for what is copied from.</summary>
+    /// <summary>Whether the permission applies to the source of a copy.</summary>
     public bool IsCopySource { get; init; }
 
-    /// <summary>The version it is needed on; null for the current object.</summary>
+    /// <summary>The target version, or null for the current version.</summary>
     public string? VersionId { get; init; }
 
-    /// <summary>True where the handler asks about each key of the request: here only the bucket is looked up.</summary>
+    /// <summary>True if the handler authorizes each key separately. The authorizer then only loads the bucket.</summary>
     public bool IsPerKey { get; init; }
 
-    /// <summary>True where a bucket without object lock has nothing that it could be about: there it is not asked for.</summary>
+    /// <summary>Whether the check is skipped on buckets without Object Lock.</summary>
     public bool IsOfObjectLock { get; init; }
 
-    /// <summary>True for what is said of an object that the request makes.</summary>
+    /// <summary>Whether the permission sets an attribute, such as tags, on the object being created.</summary>
     public bool IsOfNewObject { get; init; }
 
-    /// <summary>The key of which a listing would tell whether it exists; null for a listing that a client asks for.</summary>
+    /// <summary>The key whose existence would be revealed, or null for an actual list request.</summary>
     public string? ListedKey { get; init; }
 
-    /// <summary>The right to know whether the key exists: that to list the bucket by a prefix that is the key.</summary>
+    /// <summary>The permission required to learn whether the key exists: ListBucket with the key as the prefix.</summary>
     public Demand Listing => new("s3:ListBucket", S3Resource.Bucket, AclPermission.Read, Bucket) { IsCopySource = IsCopySource, ListedKey = Key };
 
-    /// <summary>A right on the service itself, which every account has for itself.</summary>
+    /// <summary>Requires a service-level permission, which every account root has.</summary>
     /// <param name="action">IAM action.</param>
-    /// <param name="bucket">The bucket that it is about, though no such bucket decides; null for all.</param>
+    /// <param name="bucket">The bucket name for the resource ARN, or null for all buckets. No bucket record is evaluated.</param>
     public static Demand OnService(string action, string? bucket = null) => new(action, S3Resource.Service, Bucket: bucket);
 
-    /// <summary>A right on the request's bucket.</summary>
+    /// <summary>Requires a permission on the request's bucket.</summary>
     public static Demand OnBucket(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Bucket, permission, request.Bucket);
 
-    /// <summary>A right on the request's key, whatever object is there: the bucket decides who writes and deletes.</summary>
+    /// <summary>Requires a permission on the request's key, evaluated against the bucket without loading the object.</summary>
     public static Demand OnKey(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Bucket, permission, request.Bucket, request.Key);
 
-    /// <summary>The right to delete a key of the request's bucket; to remove a version for ever is another one, which no list grants.</summary>
+    /// <summary>Requires permission to delete a key. Deleting a specific version is a separate action that ACLs cannot grant.</summary>
     public static Demand OnKeyVersion(string? versionId, IncomingRequest request)
         => versionId is null
             ? OnKey("s3:DeleteObject", AclPermission.Write, request)
             : OnKey("s3:DeleteObjectVersion", permission: null, request) with { VersionId = versionId };
 
-    /// <summary>A right on the request's object as it stands; an absent one is reported as absent only to callers who may list.</summary>
+    /// <summary>Requires a permission on the object. Only callers with list permission learn that an object is missing.</summary>
     public static Demand OnObject(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Object, permission, request.Bucket, request.Key);
 
-    /// <summary>A right on the request's object, or on the version of it that the request names: another action.</summary>
+    /// <summary>Requires <paramref name="versionAction"/> if the request specifies a version, or <paramref name="action"/> otherwise.</summary>
     public static Demand OnObjectVersion(string action, string versionAction, AclPermission? permission, IncomingRequest request)
         => request.Query["versionId"] is { } versionId
             ? OnObject(versionAction, permission, request) with { VersionId = versionId }

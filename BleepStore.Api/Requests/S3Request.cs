@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Requests;
 
-/// <summary>A request that was authenticated and authorised, with the records its rights were decided on: all that a handler gets.</summary>
+/// <summary>The input to a handler: an authenticated, authorized request and the records used to authorize it.</summary>
 internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition definition, AuthorizedRecords authorization)
 {
     public VerifiedRequest Verified { get; } = verified;
@@ -16,54 +16,52 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
 
     public Caller Caller => Verified.Caller;
 
-    /// <summary>The bucket the request was authorised against. Commands name its id, so that nothing lands in one made anew.</summary>
-    public BucketRecord Bucket => authorization.Bucket ?? throw new InvalidOperationException($"{Definition.Name} asks for no bucket.");
+    /// <summary>The authorized bucket. Commands use its ID so that they cannot affect a recreated bucket with the same name.</summary>
+    public BucketRecord Bucket => authorization.Bucket ?? throw new InvalidOperationException($"{Definition.Name} has no bucket.");
 
-    /// <summary>Key of the request.</summary>
-    public string Key => Incoming.Key ?? throw new InvalidOperationException($"{Definition.Name} names no object.");
+    public string Key => Incoming.Key ?? throw new InvalidOperationException($"{Definition.Name} has no object key.");
 
-    /// <summary>The object the request was authorised against; null when it is absent or was not asked about.</summary>
+    /// <summary>The authorized object, or null if it does not exist or was not loaded.</summary>
     public ObjectRecord? Object => authorization.Object;
 
-    /// <summary>The delete marker that stands where the object would: the newest version of the key, or the version that the request names.</summary>
+    /// <summary>Set instead of <see cref="Object"/> when the latest or requested version is a delete marker.</summary>
     public ObjectRecord? DeleteMarker => authorization.DeleteMarker;
 
-    /// <summary>The sealed bytes of <see cref="Object"/>, where they came with it; only for an operation that answers with them.</summary>
+    /// <summary>The inline body of <see cref="Object"/>, loaded only for operations that return object data.</summary>
     public ReadOnlyMemory<byte>? InlineBody => authorization.InlineBody;
 
     /// <summary>Bucket of the copy source.</summary>
-    public BucketRecord SourceBucket => authorization.SourceBucket ?? throw new InvalidOperationException($"{Definition.Name} copies nothing.");
+    public BucketRecord SourceBucket => authorization.SourceBucket ?? throw new InvalidOperationException($"{Definition.Name} has no copy source.");
 
     /// <summary>The copy source; null when it is absent.</summary>
     public ObjectRecord? SourceObject => authorization.SourceObject;
 
-    /// <summary>The delete marker that stands where the copy source would.</summary>
+    /// <summary>Set when the copy source is a delete marker.</summary>
     public ObjectRecord? SourceDeleteMarker => authorization.SourceDeleteMarker;
 
-    /// <summary>What has to be told of the change that the request makes; its command carries it. Null when nobody has to be told.</summary>
+    /// <summary>The event to commit with the request's command, or null if there are no subscribers.</summary>
     public EventIntent? Event { get; init; }
 
-    /// <summary>Canonical id of the caller's account: the owner of what it makes. Anonymous callers own nothing of their own.</summary>
+    /// <summary>The canonical ID that owns resources created by this request.</summary>
     public string CallerId => IdOf(Caller);
 
-    /// <summary>The account whose objects alone the request may replace or delete; null where it may those of all.</summary>
+    /// <summary>If set, the request may overwrite or delete only objects owned by this account.</summary>
     public string? WritesOnlyOf => authorization.WritesOnlyOf;
 
-    /// <summary>The id AWS shows as owner of what nobody in particular made.</summary>
+    /// <summary>The owner ID that AWS reports for anonymous uploads.</summary>
     public const string AnonymousId = "65a011a29cdf8ec533ec3d1ccaae921c";
 
-    /// <summary>Canonical id under which a caller owns what it makes.</summary>
+    /// <summary>Returns the caller's canonical account ID, or <see cref="AnonymousId"/>.</summary>
     public static string IdOf(Caller caller) => caller is Caller.Account account ? account.AccountId : AnonymousId;
 
     /// <summary>A header, null when absent.</summary>
     public string? Header(string name) => Verified.Header(name);
 
-    /// <summary>The body, whose last read throws when it is not what was promised. Reads nothing yet.</summary>
+    /// <summary>Opens the body without reading it. The final read throws if its length or a digest does not match.</summary>
     public RequestBody OpenBody(BodyRequirements requirements) => RequestBody.Open(Incoming, Verified.Payload, requirements);
 
-    /// <summary>The whole document of the body: read now, or before where policies had to see it.</summary>
-    /// <param name="cancellationToken">Ends the reading.</param>
-    /// <param name="integrityMustBeSent">True where S3 refuses a document without Content-MD5 or checksum.</param>
+    /// <summary>Reads the entire body, or returns the copy already read during authorization.</summary>
+    /// <param name="integrityMustBeSent">Whether Content-MD5 or a checksum is required.</param>
     public async ValueTask<ReadOnlyMemory<byte>> ReadDocumentAsync(CancellationToken cancellationToken, bool integrityMustBeSent = false)
     {
         var requirements = BodyRequirements.Document(S3Limits.MaxXmlBytes) with { IntegrityMustBeSent = integrityMustBeSent };
@@ -80,13 +78,13 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     public S3Query Query => Incoming.Query;
 }
 
-/// <summary>The records that a caller's rights were decided on.</summary>
+/// <summary>The records used to authorize a request.</summary>
 internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Object, BucketRecord? SourceBucket, ObjectRecord? SourceObject)
 {
-    /// <summary>The sealed bytes of <see cref="Object"/>, where they were read with it.</summary>
+    /// <summary>The inline body of <see cref="Object"/>, if loaded.</summary>
     public ReadOnlyMemory<byte>? InlineBody { get; init; }
 
-    /// <summary>The document of the request, where its rights depended on it.</summary>
+    /// <summary>The request body, if authorization required reading it.</summary>
     public ReadOnlyMemory<byte>? Document { get; init; }
 
     /// <summary>The delete marker in place of <see cref="Object"/>.</summary>
@@ -95,12 +93,14 @@ internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Obj
     /// <summary>The delete marker in place of <see cref="SourceObject"/>.</summary>
     public ObjectRecord? SourceDeleteMarker { get; init; }
 
-    /// <summary>Set where nothing but the bucket's list lets the caller write, which makes objects and replaces or deletes the caller's own.</summary>
+    /// <summary>
+    /// The caller's account ID if write access comes only from the bucket ACL, which does not permit overwriting or deleting other accounts' objects.
+    /// </summary>
     public string? WritesOnlyOf { get; init; }
 
     public static readonly AuthorizedRecords None = new(null, null, null, null);
 
-    /// <summary>With what stands at the key that the request is about; one known before stays where there is nothing.</summary>
+    /// <summary>Returns a copy with the target key's records. A null record, marker or owner keeps the existing value.</summary>
     public AuthorizedRecords WithTarget(ObjectRecord? record, ReadOnlyMemory<byte>? inlineBody, ObjectRecord? marker, string? writesOnlyOf) => this with
     {
         Object = record ?? Object,

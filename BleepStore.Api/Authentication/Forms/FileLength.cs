@@ -4,21 +4,18 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Forms;
 
-/// <summary>How long the file of a form may be: the condition <c>content-length-range</c>.</summary>
-/// <param name="Min">Fewest bytes.</param>
-/// <param name="Max">Most bytes.</param>
+/// <summary>The <c>content-length-range</c> condition of a POST policy, in bytes.</summary>
 internal readonly record struct FileLength(long Min, long Max)
 {
     private const string Operation = "content-length-range";
 
-    /// <summary>Any length.</summary>
     public static readonly FileLength Any = new(0, long.MaxValue);
 
-    /// <summary>What both allow.</summary>
+    /// <summary>Returns the intersection of two ranges.</summary>
     public FileLength Within(FileLength other) => new(Math.Max(Min, other.Min), Math.Min(Max, other.Max));
 
-    /// <summary>Reads the condition; null when it is another one.</summary>
-    /// <exception cref="S3Exception">InvalidPolicyDocument: it has not two lengths; AccessDenied: no file is as long as a text that is no number.</exception>
+    /// <summary>Parses the condition. Returns null if it is a different kind of condition.</summary>
+    /// <exception cref="S3Exception">InvalidPolicyDocument if the range is malformed, or AccessDenied if a bound is a non-numeric string.</exception>
     public static FileLength? TryRead(JsonElement element)
     {
         if (element.ValueKind != JsonValueKind.Array || element.GetArrayLength() == 0 || element[0].ValueKind != JsonValueKind.String
@@ -43,13 +40,13 @@ internal readonly record struct FileLength(long Min, long Max)
     private static bool IsWord(JsonElement element)
         => element.ValueKind == JsonValueKind.String && !decimal.TryParse(element.GetString(), NumberStyles.Float, CultureInfo.InvariantCulture, out _);
 
-    // Signers in scripting languages write numbers as texts too.
+    // Some clients encode the numbers as strings.
     private static long? ReadBytes(JsonElement element)
         => element.ValueKind is JsonValueKind.Number or JsonValueKind.String && S3Number.TryParse(element.ToString(), out long bytes) ? bytes : null;
 }
 
-/// <summary>What is known of a form's file before it is read.</summary>
-/// <param name="Allowed">What the form's policy allows.</param>
-/// <param name="EstimatedBytes">Its length, as far as the request's length tells.</param>
-/// <param name="IsV4">True when the form's policy is signed with Version 4, false for Version 2 or none.</param>
+/// <summary>Information about a form's file that is available before reading it.</summary>
+/// <param name="Allowed">The size range that the policy allows.</param>
+/// <param name="EstimatedBytes">The file size estimated from Content-Length.</param>
+/// <param name="IsV4">Whether the policy is signed with SigV4.</param>
 internal sealed record FormUpload(FileLength Allowed, long EstimatedBytes, bool IsV4);

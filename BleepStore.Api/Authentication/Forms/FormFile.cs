@@ -4,8 +4,7 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// The bytes of a form's file. Its end is reached only when the whole form ended well behind it, so that a form that is cut off or has a second file
-/// stores nothing.
+/// Streams the file in a form upload. The rest of the form is validated before the stream ends, so a truncated form or a second file stores nothing.
 /// </summary>
 internal sealed class FormFile(MultipartBody body) : ForwardStream
 {
@@ -25,7 +24,7 @@ internal sealed class FormFile(MultipartBody body) : ForwardStream
             return count;
         }
 
-        // Fields behind the file are ignored, as on S3.
+        // As in S3, fields after the file are ignored.
         while (await body.NextPartAsync(cancellationToken) is { } head)
         {
             if (head.Name.Equals("file", StringComparison.OrdinalIgnoreCase))

@@ -3,7 +3,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Forms;
 
-/// <summary>What the head of one part says that matters: the field's name, and the name of the file its bytes come from.</summary>
+/// <summary>The field name and file name from a form part's Content-Disposition header.</summary>
 /// <param name="Name">Name of the field as sent.</param>
 /// <param name="FileName">The file's name as sent, with its path; null when none is given.</param>
 internal sealed record FormPartHead(string Name, string? FileName)
@@ -30,7 +30,7 @@ internal sealed record FormPartHead(string Name, string? FileName)
         {
             if (line.StartsWith(Disposition, StringComparison.OrdinalIgnoreCase))
             {
-                // Two answers to what a part is called are none.
+                // Duplicate headers would make the field name ambiguous.
                 found = found is null ? ParseDisposition(line[Disposition.Length..]) : throw Malformed();
             }
         }
@@ -75,7 +75,7 @@ internal sealed record FormPartHead(string Name, string? FileName)
         return string.IsNullOrEmpty(name) ? throw Malformed() : new FormPartHead(name, encodedFileName ?? fileName);
     }
 
-    // Only a quote is escaped in practice: browsers send the backslashes of a path as they are.
+    // Unescape only quotes, because browsers send backslashes in paths unescaped.
     private static string ReadValue(ReadOnlySpan<char> text, out ReadOnlySpan<char> rest)
     {
         if (text.IsEmpty || text[0] != '"')
@@ -105,7 +105,7 @@ internal sealed record FormPartHead(string Name, string? FileName)
         throw Malformed();
     }
 
-    /// <summary>The form <c>UTF-8''percent-encoded</c> that some clients give to names beyond ASCII.</summary>
+    /// <summary>Decodes the <c>UTF-8''percent-encoded</c> syntax used for non-ASCII file names.</summary>
     private static string DecodeExtended(string text)
     {
         var quote = text.IndexOf("''", StringComparison.Ordinal);

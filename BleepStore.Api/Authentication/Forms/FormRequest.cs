@@ -7,21 +7,21 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// Turns a form into the request that a PUT of its file would be: its fields are the headers, its file is the body. So whatever reads a PUT's headers
-/// reads a form's fields, and authorisation sees the key.
+/// Converts a form upload to the equivalent PUT request, with fields as headers and the file as the body, so both use the same authorization and
+/// storage code.
 /// </summary>
 internal static class FormRequest
 {
-    // What the browser itself says, not the form: conditions of bucket policies look at these.
+    // Policy conditions use these headers, so form fields must not override them.
     private static readonly string[] OfRequest = ["User-Agent", "Referer", "Origin", "Expect", "x-amz-expected-bucket-owner", "amz-sdk-invocation-id"];
 
-    // Fields that are no header: they sign, or say what the answer is to be.
+    // These fields identify the object or sign the form, and do not become headers.
     private static readonly FrozenSet<string> NoHeaders = FrozenSet.ToFrozenSet(
         ["key", "bucket", "policy", "signature", "x-amz-signature", "AWSAccessKeyId", "x-amz-algorithm", "x-amz-credential", "x-amz-date"],
         StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The request that the form stands for.</summary>
-    /// <exception cref="S3Exception">The key is missing, empty or too long, a field is there twice, or the tags are no tags.</exception>
+    /// <summary>Creates the equivalent request.</summary>
+    /// <exception cref="S3Exception">The key is missing, empty or too long, a field is duplicated, or the tags are invalid.</exception>
     public static IncomingRequest Of(IncomingRequest request, PostForm form)
     {
         var headers = new HeaderDictionary();
@@ -69,7 +69,7 @@ internal static class FormRequest
             : field.Name.Equals("tagging", StringComparison.OrdinalIgnoreCase) ? ("x-amz-tagging", ToTaggingHeader(field.Value))
             : (field.Name, field.Value);
 
-    // The form has the document of PutObjectTagging where the header has a query.
+    // The form field holds tags as XML, while the header uses query string syntax.
     private static string ToTaggingHeader(string document)
         => string.Join('&', Tags.FromForm(Encoding.UTF8.GetBytes(document)).Select(tag =>
             $"{PercentEncoding.Encode(tag.Key, keepSlash: false)}={PercentEncoding.Encode(tag.Value, keepSlash: false)}"));

@@ -5,15 +5,15 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// Reads a <c>multipart/form-data</c> body part after part, each as a stream: memory stays the window's, however long the parts are. See RFC 7578 and
-/// RFC 2046, section 5.1. Not thread safe; a part is passed over by asking for the next.
+/// Streams a <c>multipart/form-data</c> body through a fixed-size buffer (RFC 7578; RFC 2046, section 5.1). Advancing skips the rest of the current
+/// part. Not thread-safe.
 /// </summary>
 internal sealed class MultipartBody
 {
     private const int WindowBytes = 64 * 1024;
     private const int MaxHeadBytes = 8 * 1024;
 
-    // What a boundary line may have behind the boundary: white space of transports (RFC 2046), bounded.
+    // Limits the transport padding that RFC 2046 allows after a boundary.
     private const int MaxPaddingBytes = 64;
 
     private readonly BodyFraming _source;
@@ -26,30 +26,30 @@ internal sealed class MultipartBody
 
     /// <summary>Starts before the first part. Reads nothing yet.</summary>
     /// <param name="source">The raw body.</param>
-    /// <param name="boundary">The boundary that the content type names.</param>
+    /// <param name="boundary">The boundary from the Content-Type header.</param>
     public MultipartBody(BodyFraming source, string boundary)
     {
         _source = source;
         _delimiter = Encoding.Latin1.GetBytes("\r\n--" + boundary);
 
-        // The first boundary has no line break before it: with one put there, all are found alike.
+        // Prepend CRLF so that the first boundary matches the same delimiter as the others.
         "\r\n"u8.CopyTo(_window);
         _end = 2;
     }
 
-    /// <summary>Bytes of the body that parts, heads and boundaries have used up so far.</summary>
+    /// <summary>The number of body bytes consumed, including headers and boundaries.</summary>
     public long Consumed { get; private set; } = -2;
 
-    /// <summary>Bytes that a body whose last part this is has behind it.</summary>
+    /// <summary>The length of the closing boundary.</summary>
     public int ClosingBytes => _delimiter.Length + "--\r\n".Length;
 
-    /// <summary>The head of the next part; null behind the last.</summary>
-    /// <exception cref="S3Exception">MalformedPOSTRequest: the body is no form, or is cut off.</exception>
+    /// <summary>Returns the next part's headers, or null after the last part.</summary>
+    /// <exception cref="S3Exception">MalformedPOSTRequest: the body is invalid or truncated.</exception>
     public async ValueTask<FormPartHead?> NextPartAsync(CancellationToken cancellationToken)
     {
         if (!_isInPart && !_isClosed)
         {
-            // Whatever stands before the first boundary would be a part that a second reader sees and we do not.
+            // Reject a preamble, which another parser might interpret as a part.
             if (await FindDelimiterAsync(cancellationToken) != 0)
             {
                 throw Malformed();
@@ -80,13 +80,13 @@ internal sealed class MultipartBody
             throw Malformed();
         }
 
-        // An empty head is nothing but its line break.
+        // An immediate CRLF means that the part has no headers.
         return await IsNextAsync("\r\n"u8.ToArray(), cancellationToken)
             ? throw Malformed()
             : FormPartHead.Parse((await ReadUntilAsync("\r\n\r\n"u8.ToArray(), MaxHeadBytes, cancellationToken)).Span);
     }
 
-    /// <summary>Reads on in the current part; 0 is its end, where a boundary was seen.</summary>
+    /// <summary>Reads from the current part. Returns 0 at the next boundary.</summary>
     /// <exception cref="S3Exception">MalformedPOSTRequest: the body ends within the part.</exception>
     public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
@@ -101,7 +101,7 @@ internal sealed class MultipartBody
         return count;
     }
 
-    /// <summary>How many bytes of the window surely lie before the next delimiter: 0 when it stands at the window's start.</summary>
+    /// <summary>Returns the number of buffered bytes known to precede the next delimiter, or 0 if the delimiter is next.</summary>
     private async ValueTask<int> FindDelimiterAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -113,7 +113,7 @@ internal sealed class MultipartBody
                 return found;
             }
 
-            // The last bytes may be the delimiter's first.
+            // The end of the buffer may contain a partial delimiter.
             var plain = window.Length - _delimiter.Length + 1;
             if (plain > 0)
             {
@@ -140,7 +140,7 @@ internal sealed class MultipartBody
         return true;
     }
 
-    /// <summary>What stands before the mark, which is passed over; valid until the next call.</summary>
+    /// <summary>Returns the bytes before the terminator and consumes both. The result is valid until the next call.</summary>
     private async ValueTask<ReadOnlyMemory<byte>> ReadUntilAsync(byte[] mark, int limit, CancellationToken cancellationToken)
     {
         while (true)

@@ -2,19 +2,19 @@ using System.Text.Json;
 
 namespace BleepStore.Api.Authentication.Forms;
 
-/// <summary>One condition of a form's policy on one field.</summary>
+/// <summary>A POST policy condition on one form field.</summary>
 /// <param name="Field">Name of the field without the dollar sign; case does not matter.</param>
 /// <param name="IsPrefix">True for <c>starts-with</c>, false for <c>eq</c>.</param>
-/// <param name="Value">What the field must be, or start with.</param>
+/// <param name="Value">The required value or prefix.</param>
 internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value)
 {
-    /// <summary>False where the policy has no dollar sign before the name: then it speaks of no field, and no form meets it.</summary>
+    /// <summary>False if the field name lacks its dollar sign, in which case the condition always fails.</summary>
     public bool SpeaksOfField { get; init; } = true;
 
-    /// <summary>The condition as the policy has it; null where S3 shows it as an operation that it is not written as.</summary>
+    /// <summary>The original JSON, or null for an object-style condition, which S3 reports in array form.</summary>
     public string? Text { get; init; }
 
-    /// <summary>Decides about a field's value; a field that is absent meets no condition, not even an empty prefix.</summary>
+    /// <summary>Evaluates the condition. A missing field never matches, even with an empty prefix.</summary>
     public bool IsMetBy(string? value)
     {
         if (value is null || !SpeaksOfField)
@@ -27,13 +27,13 @@ internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value
             return value == Value;
         }
 
-        // A content type with commas is a list: each of its items must fit.
+        // A Content-Type with commas is a list, and every item must match.
         return Field.Equals("Content-Type", StringComparison.OrdinalIgnoreCase) && value.Contains(',', StringComparison.Ordinal)
             ? value.Split(',', StringSplitOptions.TrimEntries).All(item => item.StartsWith(Value, StringComparison.Ordinal))
             : value.StartsWith(Value, StringComparison.Ordinal);
     }
 
-    /// <summary>As S3 shows it where it failed.</summary>
+    /// <summary>Formats the condition as it appears in S3 error messages.</summary>
     public override string ToString()
         => Text ?? $"[\"{(IsPrefix ? "starts-with" : "eq")}\", \"{(SpeaksOfField ? "$" : "")}{JsonEncodedText.Encode(Field)}\", \"{JsonEncodedText.Encode(Value)}\"]";
 }

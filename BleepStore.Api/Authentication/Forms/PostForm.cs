@@ -7,8 +7,7 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// A browser's form upload, read up to its file: the fields, and the file's bytes as a stream that is still to be read. See
-/// https://docs.aws.amazon.com/AmazonS3/latest/API/RESTObjectPOST.html
+/// A browser form upload with its fields parsed and its file not yet read. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTObjectPOST.html
 /// </summary>
 internal sealed class PostForm
 {
@@ -26,10 +25,9 @@ internal sealed class PostForm
     /// <summary>The fields before the file in the order sent, variables expanded.</summary>
     public ImmutableArray<FormField> Fields { get; }
 
-    /// <summary>The bytes of the file.</summary>
     public FormFile File { get; }
 
-    /// <summary>Length of the file as the request's length tells it: exact when the file is the form's last field.</summary>
+    /// <summary>The file size derived from Content-Length. Exact if the file is the last field.</summary>
     public long EstimatedBytes { get; }
 
     /// <summary>The fields that sign the policy.</summary>
@@ -45,7 +43,7 @@ internal sealed class PostForm
     };
 
     /// <summary>Reads the form up to the first byte of its file.</summary>
-    /// <exception cref="S3Exception">The body is no such form, has no file, or too much before it.</exception>
+    /// <exception cref="S3Exception">The form is malformed, has no file, or has too much data before the file.</exception>
     public static async ValueTask<PostForm> ReadAsync(IncomingRequest request, CancellationToken cancellationToken)
     {
         var boundary = ReadBoundary(request.Header("Content-Type"));
@@ -74,8 +72,8 @@ internal sealed class PostForm
         throw new S3Exception(S3Errors.Argument(FileField, "0", "POST requires exactly one file upload per request."));
     }
 
-    /// <summary>The value of a field, whatever the case of its name; null when absent.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: it is there twice, and a policy could have meant the other one.</exception>
+    /// <summary>Finds a field by case-insensitive name. Returns null if it is missing.</summary>
+    /// <exception cref="S3Exception">InvalidArgument: the field is duplicated, which would make policy checks ambiguous.</exception>
     public string? Find(string name)
     {
         string? found = null;
@@ -122,7 +120,7 @@ internal sealed class PostForm
         }
     }
 
-    /// <summary>A browser may send the whole path of the file, with slashes of either kind; what stands behind the last is its name.</summary>
+    /// <summary>Strips the directory, because browsers may send a full Windows or Unix path.</summary>
     private static string NameOf(string path) => path[(path.LastIndexOfAny(['/', '\\']) + 1)..];
 
     private static string ReadBoundary(string? contentType)
@@ -143,5 +141,4 @@ internal sealed class PostForm
 
 /// <summary>One field of a form.</summary>
 /// <param name="Name">Name as sent; case does not matter.</param>
-/// <param name="Value">Its value.</param>
 internal sealed record FormField(string Name, string Value);

@@ -7,7 +7,7 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// What the signer of a form allows: until when, which fields with which values, and how long a file. See
+/// The signed policy of a form upload: its expiration, field conditions and file size range. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-HTTPPOSTConstructPolicy.html
 /// </summary>
 internal sealed class PostPolicy
@@ -26,10 +26,10 @@ internal sealed class PostPolicy
 
     public ImmutableArray<PolicyCondition> Conditions { get; }
 
-    /// <summary>How long the file may be.</summary>
+    /// <summary>The allowed file size.</summary>
     public FileLength Length { get; }
 
-    /// <summary>Fields that need no condition: those that cannot be within what they sign, the file, and what clients ask to be passed over.</summary>
+    /// <summary>Returns true for fields that need no condition: the policy and signature fields, the file, and <c>x-ignore-*</c>.</summary>
     public static bool IsExempt(string field)
         => IsIgnored(field)
             || field.Equals("policy", StringComparison.OrdinalIgnoreCase)
@@ -38,10 +38,9 @@ internal sealed class PostPolicy
             || field.Equals("AWSAccessKeyId", StringComparison.OrdinalIgnoreCase)
             || field.Equals("file", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>True for fields without any meaning here.</summary>
     public static bool IsIgnored(string field) => field.StartsWith("x-ignore-", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Reads the field <c>policy</c>.</summary>
+    /// <summary>Parses the Base64-encoded <c>policy</c> field.</summary>
     /// <exception cref="S3Exception">InvalidPolicyDocument.</exception>
     public static PostPolicy Parse(string base64)
     {
@@ -61,8 +60,8 @@ internal sealed class PostPolicy
         }
     }
 
-    /// <summary>Refuses a form that the policy does not allow.</summary>
-    /// <param name="bucket">The bucket that the request names.</param>
+    /// <summary>Throws if the form violates the policy.</summary>
+    /// <param name="bucket">The bucket in the request URL.</param>
     /// <exception cref="S3Exception">AccessDenied, with the reason.</exception>
     public void Check(string bucket, PostForm form, DateTimeOffset now)
     {
@@ -73,7 +72,7 @@ internal sealed class PostPolicy
 
         foreach (var condition in Conditions)
         {
-            // The bucket is the one the form is sent to, whatever a field of that name says.
+            // Use the bucket from the URL, not a form field named bucket.
             var value = condition.Field.Equals("bucket", StringComparison.OrdinalIgnoreCase) ? bucket : form.Find(condition.Field);
             if (!condition.IsMetBy(value))
             {
@@ -198,10 +197,10 @@ internal sealed class PostPolicy
             : new PolicyCondition(field, isPrefix, value) { Text = element.GetRawText(), SpeaksOfField = false };
     }
 
-    /// <summary>What is said of a list that has not one field and one value, or not two lengths.</summary>
+    /// <summary>The error for a condition that does not have exactly two operands.</summary>
     public static S3Exception WrongNumberOfArguments(string operation) => new(Invalid($"Invalid {operation}: wrong number of arguments."));
 
-    /// <summary>What is said of a value of another kind than its place wants.</summary>
+    /// <summary>The error for a value of the wrong JSON type.</summary>
     public static S3Exception InvalidJson() => new(Invalid("Invalid JSON."));
 
     // S3 has two escapes that JSON does not: \$ and \v.

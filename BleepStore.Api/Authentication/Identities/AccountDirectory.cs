@@ -3,14 +3,14 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>Finds the account that an ARN names by its number. What was found is remembered: a number never changes.</summary>
+/// <summary>Resolves account numbers to canonical IDs. Results are cached because the numbers never change.</summary>
 internal sealed class AccountDirectory(IMetadataStore metadata)
 {
     private const int PageSize = 1000;
 
     private readonly ConcurrentDictionary<string, string> _idsByNumber = new(StringComparer.Ordinal);
 
-    /// <summary>Canonical id of the account with that number, or with that id; null when there is none.</summary>
+    /// <summary>Returns the canonical ID for an account number or ID, or null if the account does not exist.</summary>
     public async ValueTask<string?> FindIdAsync(string numberOrId, CancellationToken cancellationToken)
     {
         if (await metadata.FindAccountAsync(numberOrId, cancellationToken) is { } account)

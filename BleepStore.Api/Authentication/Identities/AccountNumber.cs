@@ -6,8 +6,7 @@ using System.Text;
 namespace BleepStore.Api.Authentication.Identities;
 
 /// <summary>
-/// The twelve digits by which ARNs name an account: its canonical id where that is twelve digits already, else made of it, so that they never
-/// change and nothing has to be stored.
+/// Derives the 12-digit account number used in ARNs from the canonical ID, so it is stable without being stored. A 12-digit ID is used as is.
 /// </summary>
 internal static class AccountNumber
 {

@@ -8,7 +8,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>What an administrator can do to access keys, and what the configuration forbids.</summary>
+/// <summary>Manages access keys and protects the keys defined in the configuration.</summary>
 internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, ConfiguredAccessKeys configured, TimeProvider time)
 {
     private const string AccessKeyAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -22,9 +22,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
     public ValueTask<ImmutableArray<CredentialRecord>> ListAsync(string? after, int limit, CancellationToken cancellationToken)
         => metadata.ListCredentialsAsync(after, limit, cancellationToken);
 
-    /// <summary>
-    /// Makes an access key and, where it names none that exists, its account. The secret is returned here and nowhere else.
-    /// </summary>
+    /// <summary>Creates an access key, and a new account if none is specified. This is the only time the secret is returned.</summary>
     public async ValueTask<(CredentialRecord? Created, string Secret, string? Conflict)> CreateAsync(
         NewCredential wanted, CancellationToken cancellationToken)
     {
@@ -35,12 +33,12 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
         var existing = await metadata.FindAccountAsync(account, cancellationToken);
         if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not null)
         {
-            return (null, "", $"The access key {accessKey} exists already.");
+            return (null, "", $"The access key {accessKey} already exists.");
         }
 
         if (wanted.Account is null == existing is not null)
         {
-            return (null, "", existing is null ? $"There is no account {account}." : $"The account {account} exists already; name it as account to add a key.");
+            return (null, "", existing is null ? $"The account {account} does not exist." : $"The account {account} already exists. Set the account field to add a key to it.");
         }
 
         var credential = new CredentialRecord
@@ -50,7 +48,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
             AccountId = account,
             PrincipalId = principal,
             DisplayName = wanted.DisplayName ?? existing?.DisplayName ?? accessKey,
-            // A key whose principal is the account itself acts with all of its rights: a second key, so that the first can be replaced.
+            // A key whose principal is the account has full account access, which allows the account's first key to be rotated.
             IsAccountRoot = principal == account,
             Origin = CredentialOrigin.Admin,
             CreatedAt = time.GetUtcNow(),
@@ -63,10 +61,10 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
 
         var created = await metadata.ExecuteAsync(
             new PutCredential { Time = time.GetUtcNow(), Credential = credential, OnlyIfAbsent = true }, cancellationToken);
-        return created ? (credential, secret, null) : (null, "", $"The access key {accessKey} exists already.");
+        return created ? (credential, secret, null) : (null, "", $"The access key {accessKey} already exists.");
     }
 
-    /// <summary>A new access key of a user or account root, which is not stored yet, and its secret.</summary>
+    /// <summary>Generates an access key and secret for a user or account root without storing them.</summary>
     public (CredentialRecord Credential, string Secret) Generate(IdentityRecord owner, string displayName)
     {
         var accessKey = "AKIA" + RandomNumberGenerator.GetString(AccessKeyAlphabet, AccessKeyLength - 4);
@@ -86,19 +84,19 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
         return (credential, secret);
     }
 
-    /// <summary>Removes an access key; the answer is what forbids it, or null.</summary>
+    /// <summary>Deletes an access key. Returns a conflict message, or null on success.</summary>
     public async ValueTask<string?> DeleteAsync(CredentialRecord credential, CancellationToken cancellationToken)
     {
         if (configured.Keys.Contains(credential.AccessKey))
         {
-            return $"The access key {credential.AccessKey} stands in the configuration, which is authoritative: remove it there and restart.";
+            return $"The access key {credential.AccessKey} is defined in the configuration. Remove it there and restart the server.";
         }
 
         await metadata.ExecuteAsync(new DeleteCredential { Time = time.GetUtcNow(), AccessKey = credential.AccessKey }, cancellationToken);
         return null;
     }
 
-    /// <summary>Enables or disables an access key, at once; the answer is what forbids it, or null.</summary>
+    /// <summary>Enables or disables an access key immediately. Returns a conflict message, or null on success.</summary>
     public async ValueTask<string?> SetActiveAsync(CredentialRecord credential, bool active, CancellationToken cancellationToken)
     {
         if (credential.IsStoreRoot && !active)
@@ -108,7 +106,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
 
         if (active && credential.Origin == CredentialOrigin.Configuration && !configured.Keys.Contains(credential.AccessKey))
         {
-            return $"The access key {credential.AccessKey} was removed from the configuration: make a new one instead.";
+            return $"The access key {credential.AccessKey} was removed from the configuration and cannot be enabled. Create a new key.";
         }
 
         if (credential.Active != active)
@@ -121,16 +119,16 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
     }
 }
 
-/// <summary>The access keys that stand in the configuration, which is authoritative for them.</summary>
+/// <summary>The access keys defined in the configuration, which cannot be deleted through the API.</summary>
 internal sealed record ConfiguredAccessKeys(ImmutableHashSet<string> Keys);
 
-/// <summary>The access key that a request asks for.</summary>
-/// <param name="AccessKey">Null for one of ours.</param>
-/// <param name="SecretKey">Null for one of ours.</param>
-/// <param name="Account">Existing account it belongs to; null for a new account.</param>
-/// <param name="Id">Canonical id of the new account, or id within the existing one; null for the access key.</param>
-/// <param name="DisplayName">Null for the access key.</param>
-/// <param name="Email">Address by which ACL grants can name the new account.</param>
+/// <summary>A request to create an access key.</summary>
+/// <param name="AccessKey">Generated if null.</param>
+/// <param name="SecretKey">Generated if null.</param>
+/// <param name="Account">An existing account, or null to create one.</param>
+/// <param name="Id">The new account's canonical ID, or the principal ID in an existing account. Defaults to the access key.</param>
+/// <param name="DisplayName">Defaults to the existing account's display name or the access key.</param>
+/// <param name="Email">The new account's email address, for ACL grants.</param>
 internal sealed record NewCredential(
     string? AccessKey = null, string? SecretKey = null, string? Account = null, string? Id = null, string? DisplayName = null, string? Email = null)
 {

@@ -2,18 +2,16 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>ARNs of those who belong to an account: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_identifiers.html#identifiers-arns</summary>
-/// <param name="Account">Account number, or the account's canonical id; <c>aws</c> for policies that every account has.</param>
+/// <summary>Parses and formats IAM ARNs: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_identifiers.html#identifiers-arns</summary>
+/// <param name="Account">The account number or canonical ID, or <c>aws</c> for AWS managed policies.</param>
 /// <param name="Type"><c>user</c>, <c>group</c>, <c>role</c> or <c>policy</c>.</param>
 /// <param name="Path">Begins and ends with a slash.</param>
-/// <param name="Name">The last part.</param>
 internal readonly record struct IdentityArn(string Account, string Type, string Path, string Name)
 {
     private const string IamPrefix = "arn:aws:iam::";
 
     public static string OfRoot(string accountNumber) => $"{IamPrefix}{accountNumber}:root";
 
-    /// <summary>The ARN of an identity.</summary>
     public static string Of(IdentityRecord identity) => Of(AccountNumber.Of(identity.AccountId), identity.Kind, identity.Path, identity.Name);
 
     public static string Of(string accountNumber, IdentityKind kind, string path, string name)
@@ -23,7 +21,7 @@ internal readonly record struct IdentityArn(string Account, string Type, string 
 
     public static string OfFederatedUser(string accountNumber, string name) => $"arn:aws:sts::{accountNumber}:federated-user/{name}";
 
-    /// <summary>Takes an ARN apart; null when it is no ARN of a user, group, role or policy.</summary>
+    /// <summary>Parses a user, group, role or policy ARN. Returns null for anything else.</summary>
     public static IdentityArn? TryParse(string arn)
     {
         if (!arn.StartsWith(IamPrefix, StringComparison.Ordinal))
@@ -53,6 +51,6 @@ internal readonly record struct IdentityArn(string Account, string Type, string 
         IdentityKind.Role => "role",
         IdentityKind.Policy => "policy",
         IdentityKind.OidcProvider => "oidc-provider",
-        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "An identity without an ARN of its own."),
+        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "This kind of identity has no ARN resource type."),
     };
 }

@@ -9,8 +9,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Lifecycle;
 
 /// <summary>
-/// Passes over the buckets with lifecycle rules, again and again, a page at a time. A pass keeps its place over errors, and while it goes on the place
-/// is a row that is written anew every second, so that the pass goes on after a restart where it was, or a second before that.
+/// Applies lifecycle rules in repeated passes over all buckets, one page at a time. A pass retains its position after an error and saves a checkpoint
+/// every second so that it can resume after a restart.
 /// </summary>
 internal sealed partial class LifecycleWork(
     IMetadataStore metadata, LifecycleSettings settings, LifecycleCounts counts, ICrashPoints crashPoints, TimeProvider time, ILogger<LifecycleWork> logger,
@@ -18,7 +18,7 @@ internal sealed partial class LifecycleWork(
 {
     private const int BucketsPerPage = 1000;
 
-    // A pass that is over sooner writes nothing.
+    // A pass shorter than this writes no checkpoint.
     private static readonly TimeSpan PlaceInterval = TimeSpan.FromSeconds(1);
 
     private readonly LifecycleCalendar _calendar = new(settings.Day);
@@ -32,7 +32,7 @@ internal sealed partial class LifecycleWork(
     /// <summary>How long to wait after a pass.</summary>
     public TimeSpan Interval => settings.Interval;
 
-    /// <summary>Takes one step; false when a pass has come to its end.</summary>
+    /// <summary>Processes one batch. Returns false when the pass is complete.</summary>
     public async ValueTask<bool> RunBatchAsync(CancellationToken cancellationToken)
     {
         if (!settings.IsEnabled)
@@ -66,7 +66,7 @@ internal sealed partial class LifecycleWork(
         return true;
     }
 
-    /// <summary>Takes up the pass that the process before this one did not end.</summary>
+    /// <summary>Resumes an unfinished pass from its checkpoint.</summary>
     private async ValueTask GoOnAsync(CancellationToken cancellationToken)
     {
         if (await metadata.FindLifecyclePlaceAsync(cancellationToken) is { } place)
@@ -79,7 +79,7 @@ internal sealed partial class LifecycleWork(
         _isPlaceRead = true;
     }
 
-    /// <summary>False when there are no more buckets: the next pass begins with the first.</summary>
+    /// <summary>Advances to the next bucket. Returns false after the last one and resets for the next pass.</summary>
     private async ValueTask<bool> TakeNextBucketAsync(CancellationToken cancellationToken)
     {
         if (_buckets.Count == 0)
@@ -99,7 +99,10 @@ internal sealed partial class LifecycleWork(
         return true;
     }
 
-    /// <summary>A walk through a bucket by the rules that it has now, from a place on that still counts there; null where there is nothing to walk.</summary>
+    /// <summary>
+    /// Creates a scan with the bucket's current rules, resuming from the checkpoint if it is still valid. Returns null if the bucket or its rules no
+    /// longer exist.
+    /// </summary>
     private async ValueTask<LifecycleWalk?> FindWalkAsync(string name, LifecyclePlace? place, CancellationToken cancellationToken)
     {
         if (await metadata.FindBucketAsync(name, cancellationToken) is not { } bucket || LifecycleConfiguration.Document.Find(bucket) is not { } rules)
@@ -116,7 +119,7 @@ internal sealed partial class LifecycleWork(
         return walk;
     }
 
-    /// <summary>Makes the place durable now and then; a walk whose bucket or rules are others by now is begun anew.</summary>
+    /// <summary>Saves a checkpoint when one is due. Restarts the scan if the bucket or its rules have changed.</summary>
     private async ValueTask KeepPlaceAsync(CancellationToken cancellationToken)
     {
         var now = time.GetTimestamp();
@@ -151,10 +154,10 @@ internal sealed partial class LifecycleWork(
 
     private static partial class Log
     {
-        [LoggerMessage(1241, LogLevel.Information, "The lifecycle rules of {Bucket} dealt with {Count} versions and uploads")]
+        [LoggerMessage(1241, LogLevel.Information, "Applied lifecycle rules to {Count} versions and uploads in {Bucket}")]
         public static partial void Walked(ILogger logger, string bucket, int count);
 
-        [LoggerMessage(1242, LogLevel.Information, "The pass of lifecycle rules that the last process began goes on at bucket {Bucket}")]
+        [LoggerMessage(1242, LogLevel.Information, "Resuming the interrupted lifecycle pass at bucket {Bucket}")]
         public static partial void GoesOn(ILogger logger, string bucket);
     }
 }

@@ -8,13 +8,13 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Maintenance.Presence;
 
 /// <summary>
-/// Where several servers share a store: tells the others that this one lives and what it reads, learns the same of them, and knows which one leads, that is,
-/// does what must be done once for all. Who has not reported for <see cref="DeadAfter"/> is taken out, and nothing that it writes counts any more; who cannot report
-/// stops leading before that. Where a process has its store alone, it leads and reports nothing.
+/// Exchanges heartbeats and active reader information between servers that share a store, and tracks which server is the maintenance leader. A server
+/// that sends no heartbeat for <see cref="DeadAfter"/> is evicted and its writes are fenced; its leadership lease expires before that. A standalone
+/// server is always the leader and sends no heartbeats.
 /// </summary>
 internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<ServerPresence> logger) : BackgroundService
 {
-    /// <summary>How long a server may be silent.</summary>
+    /// <summary>The time without a heartbeat after which a server is evicted.</summary>
     public static readonly TimeSpan DeadAfter = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan LeadsFor = TimeSpan.FromSeconds(20);
@@ -27,10 +27,10 @@ internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegi
     private long _reportedAt;
     private volatile bool _leads;
 
-    /// <summary>True while nobody else does what must be done once for all.</summary>
+    /// <summary>True while this server holds the exclusive maintenance lease.</summary>
     public bool IsLeader => !metadata.IsShared || (_leads && time.GetElapsedTime(Interlocked.Read(ref _reportedAt)) < LeadsFor);
 
-    /// <summary>Does something whenever this server leads, and ends it when it does so no more.</summary>
+    /// <summary>Starts the work each time this server becomes the leader, and cancels it when leadership is lost.</summary>
     public async Task WhileLeadingAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
@@ -72,7 +72,7 @@ internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegi
         await base.StopAsync(cancellationToken);
         if (metadata.IsShared)
         {
-            // The last of a cluster that is stopped has nobody to tell.
+            // Use a timeout, because the last nodes of a stopping cluster have no quorum.
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             limit.CancelAfter(GoodbyeLimit);
             try
@@ -108,7 +108,7 @@ internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegi
     private async Task ReportAsync(CancellationToken cancellationToken)
     {
         var begun = time.GetTimestamp();
-        // In this order, as the collector does it.
+        // Read the oldest sequence before the pinned blobs, in the same order as the garbage collector.
         var oldest = readers.OldestHere(metadata.PublishedSequence);
         var (blobs, uploads) = readers.NamedHere(ref oldest);
         var standing = await metadata.ExecuteAsync(
@@ -129,7 +129,7 @@ internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegi
             cancellationToken);
         if (standing == ServerStanding.Removed)
         {
-            ProcessFatalErrors.Instance.End("The other servers took this one for dead: it has to start anew");
+            ProcessFatalErrors.Instance.End("This server was evicted after missing heartbeats and must be restarted");
             return;
         }
 
@@ -139,7 +139,7 @@ internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegi
         if (leads != _leads)
         {
             _leads = leads;
-            Log.Leads(logger, leads ? "leads" : "leads no more");
+            Log.Leads(logger, leads ? "Acquired" : "Lost");
         }
 
         foreach (var server in others)
@@ -148,7 +148,7 @@ internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegi
         }
     }
 
-    /// <summary>The other servers as they last reported; what they read is known to the collector from then on.</summary>
+    /// <summary>Loads the other servers' latest heartbeats and makes their active readers visible to the garbage collector.</summary>
     public async ValueTask<ImmutableArray<ServerRecord>> FindOthersAsync(CancellationToken cancellationToken)
     {
         if (!metadata.IsShared)
@@ -178,16 +178,16 @@ internal sealed partial class ServerPresence(IMetadataStore metadata, ReaderRegi
 
     private static partial class Log
     {
-        [LoggerMessage(1251, LogLevel.Information, "Of the servers of this store this one {Leads}")]
+        [LoggerMessage(1251, LogLevel.Information, "{Leads} maintenance leadership")]
         public static partial void Leads(ILogger logger, string leads);
 
-        [LoggerMessage(1252, LogLevel.Warning, "The server {Name} (boot {Boot}) has been silent for {Seconds} s and does not count any more")]
+        [LoggerMessage(1252, LogLevel.Warning, "Evicted server {Name} (boot {Boot}) after {Seconds} s without a heartbeat")]
         public static partial void TakenOut(ILogger logger, string name, uint boot, double seconds);
 
-        [LoggerMessage(1253, LogLevel.Warning, "The other servers could not be told that this one lives: {Reason}")]
+        [LoggerMessage(1253, LogLevel.Warning, "Failed to send heartbeat: {Reason}")]
         public static partial void NotReported(ILogger logger, string reason);
 
-        [LoggerMessage(1254, LogLevel.Information, "This server could not take itself out, the others do so: {Reason}")]
+        [LoggerMessage(1254, LogLevel.Information, "Failed to deregister this server; it will be evicted when its heartbeat expires: {Reason}")]
         public static partial void NotTakenOut(ILogger logger, string reason);
     }
 }

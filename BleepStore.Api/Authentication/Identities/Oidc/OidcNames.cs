@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// What OpenID Connect providers are called: by their URL in tokens, and without its scheme in ARNs and condition keys, as on AWS:
+/// OpenID Connect provider identifiers. Tokens use the full URL; ARNs and condition keys omit the scheme. See
 /// https://docs.aws.amazon.com/IAM/latest/UserGuide/id_roles_providers_create_oidc.html
 /// </summary>
 internal static partial class OidcNames
@@ -17,11 +17,11 @@ internal static partial class OidcNames
         return end < 0 ? url : url[(end + 3)..];
     }
 
-    /// <summary>True for what a provider can call itself: <c>https://</c> or <c>http://</c>, a host, and maybe a port and a path.</summary>
+    /// <summary>Returns true for a valid issuer URL: HTTP or HTTPS, with a host and an optional port and path.</summary>
     public static bool IsUrl(string text)
         => text.Length <= MaxUrl && UrlPattern().IsMatch(text) && Uri.TryCreate(text, UriKind.Absolute, out var url) && url.UserInfo.Length == 0;
 
-    /// <summary>Takes the ARN of a provider apart; null when it is none.</summary>
+    /// <summary>Parses a provider ARN. Returns null if it is invalid.</summary>
     public static (string Account, string Name)? TryParseArn(string arn)
         => ArnPattern().Match(arn) is { Success: true } match ? (match.Groups["account"].Value, match.Groups["name"].Value) : null;
 

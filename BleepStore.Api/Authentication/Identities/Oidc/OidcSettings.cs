@@ -2,15 +2,14 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>Which providers may be asked for their keys, beside those at public addresses over HTTPS.</summary>
-/// <param name="RootAccountId">The account of whoever runs the store: providers that it registers may be at inner addresses, and on this machine over HTTP.</param>
-/// <param name="TrustedHosts">Hosts that may be asked over HTTP and at inner addresses, whoever registers them.</param>
+/// <summary>Exceptions to the rule that OIDC providers must use HTTPS and public addresses.</summary>
+/// <param name="RootAccountId">The operator's account. Its providers may use private addresses, and HTTP on loopback.</param>
+/// <param name="TrustedHosts">Hosts that may use HTTP and private addresses for any account.</param>
 internal sealed record OidcSettings(string RootAccountId, ImmutableArray<string> TrustedHosts)
 {
-    /// <summary>True when the host of a URL is named by the configuration.</summary>
     public bool IsTrusted(Uri url) => TrustedHosts.Contains(url.IdnHost, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>True where a provider of that URL may be asked at all; its addresses are looked at when it is.</summary>
+    /// <summary>Checks whether the URL's scheme is allowed. Resolved addresses are checked when connecting.</summary>
     public bool Allows(string accountId, Uri url)
         => url.Scheme == Uri.UriSchemeHttps || IsTrusted(url) || (url.IsLoopback && accountId == RootAccountId);
 }

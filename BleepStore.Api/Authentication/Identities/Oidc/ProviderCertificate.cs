@@ -4,17 +4,14 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>
-/// Judges the certificate of a provider's server: by the authorities of the system, and where they do not know it by the thumbprints that were
-/// registered, as on AWS.
-/// </summary>
+/// <summary>Validates a provider's TLS certificate against the system CAs, falling back to the registered thumbprints as AWS does.</summary>
 internal static class ProviderCertificate
 {
     public static bool IsRight(X509Certificate? certificate, X509Chain? presented, SslPolicyErrors errors, ImmutableArray<string> thumbprints)
         => errors == SslPolicyErrors.None
             || (errors == SslPolicyErrors.RemoteCertificateChainErrors && certificate is X509Certificate2 server && IsVouchedFor(server, presented, thumbprints));
 
-    // A thumbprint in the chain counts only where signatures lead from it to the server: certificates of others are there for everybody to send along.
+    // Build the chain before matching thumbprints, because a server can send unrelated certificates.
     private static bool IsVouchedFor(X509Certificate2 server, X509Chain? presented, ImmutableArray<string> thumbprints)
     {
         using var chain = new X509Chain();

@@ -7,9 +7,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// Fetches what a provider publishes: its discovery document, and the key set that this names. Anybody can cause it with a token, so only registered
-/// providers are asked, no redirect is followed, size and time are bounded, and inner addresses are asked for the sake of whoever runs the store alone.
-/// https://openid.net/specs/openid-connect-discovery-1_0.html
+/// Fetches a provider's discovery document and JWKS (https://openid.net/specs/openid-connect-discovery-1_0.html). Unauthenticated clients can trigger
+/// a fetch, so to prevent SSRF it contacts only registered providers, follows no redirects, limits size and time, and connects to private addresses
+/// only if the operator allows it.
 /// </summary>
 internal sealed class ProviderDocuments(OidcSettings settings)
 {
@@ -17,10 +17,9 @@ internal sealed class ProviderDocuments(OidcSettings settings)
     private const int MaxBytes = 256 * 1024;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>The key set of a provider, as published.</summary>
-    /// <param name="accountId">The account that registered it.</param>
-    /// <param name="provider">The provider.</param>
-    /// <exception cref="WebIdentityException">It cannot be had, or nobody may ask there.</exception>
+    /// <summary>Returns the provider's JWKS document.</summary>
+    /// <param name="accountId">The account that registered the provider.</param>
+    /// <exception cref="WebIdentityException">The fetch failed or the address is not allowed.</exception>
     public async Task<string> FetchKeySetAsync(string accountId, OidcProvider provider)
     {
         var issuer = new Uri(provider.Url);
@@ -56,7 +55,7 @@ internal sealed class ProviderDocuments(OidcSettings settings)
 
     private async Task<string> GetAsync(string accountId, OidcProvider provider, Uri url, CancellationToken cancellationToken, bool isElsewhere = false)
     {
-        // Who registers a provider says where it is. What the provider says may be anywhere on the internet, and nowhere else.
+        // A cross-origin jwks_uri is chosen by the provider, not the operator, so it must be public or a trusted host.
         var mayBeInner = accountId == settings.RootAccountId && !isElsewhere;
         using var handler = new SocketsHttpHandler
         {

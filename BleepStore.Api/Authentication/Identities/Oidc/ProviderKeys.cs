@@ -4,8 +4,8 @@ using Microsoft.IdentityModel.Tokens;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// The published keys of one provider. They are fetched with its first token, after an hour, and where a token names a key that is not among them; however
-/// many such tokens come, a few fetches follow each other and then one in ten seconds. Safe for concurrent use.
+/// A thread-safe cache of one provider's signing keys. Keys are fetched on first use, after an hour, and on an unknown key ID. Fetches are limited to
+/// a burst of five, then one every ten seconds.
 /// </summary>
 internal sealed class ProviderKeys(Func<Task<ImmutableArray<SecurityKey>>> fetch, TimeProvider time) : IDisposable
 {
@@ -21,10 +21,9 @@ internal sealed class ProviderKeys(Func<Task<ImmutableArray<SecurityKey>>> fetch
     private double _allowed = MaxFetchesInARow;
     private DateTimeOffset _countedAt = time.GetUtcNow();
 
-    /// <summary>The keys that a token may be signed with.</summary>
-    /// <param name="keyId">What it names; null where it names none, so that any may be meant.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="WebIdentityException">There is none such, or the provider does not answer.</exception>
+    /// <summary>Returns the candidate signing keys for a token.</summary>
+    /// <param name="keyId">The token's key ID, or null to return all keys.</param>
+    /// <exception cref="WebIdentityException">No key matches, or the provider is unreachable.</exception>
     public async ValueTask<ImmutableArray<SecurityKey>> FindAsync(string? keyId, CancellationToken cancellationToken)
     {
         var seen = Volatile.Read(ref _last);
@@ -36,7 +35,7 @@ internal sealed class ProviderKeys(Func<Task<ImmutableArray<SecurityKey>>> fetch
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            // Whoever had the turn before has fetched for all who waited.
+            // Skip the fetch if another caller completed one while this caller was waiting.
             if (ReferenceEquals(seen, _last) && MayFetch())
             {
                 Volatile.Write(ref _last, await FetchAsync());
@@ -54,7 +53,7 @@ internal sealed class ProviderKeys(Func<Task<ImmutableArray<SecurityKey>>> fetch
 
     private bool IsFresh(Fetched? fetched) => fetched is { Fault: null } && time.GetUtcNow() - fetched.At < Lifetime;
 
-    // A provider that does not answer for an hour does not take back the keys that it had; one that is silent for a day does.
+    // During a provider outage, keep using the cached keys for up to a day.
     private async Task<Fetched> FetchAsync()
     {
         try
