@@ -172,6 +172,7 @@ internal static class CheckJson
 }
 
 /// <summary>Source-generated JSON metadata for <see cref="CheckJson"/>.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(CheckJson.FindingView))]
 [JsonSerializable(typeof(CheckJson.ProgressView))]
 [JsonSerializable(typeof(CheckJson.SummaryView))]
