@@ -29,7 +29,7 @@ internal sealed class Pace(long bytesPerSecond, TimeProvider time)
         }
         else if (ahead >= ShortestWait)
         {
-            await Task.Delay(ahead, time, cancellationToken);
+            await time.DelayAsync(ahead, cancellationToken);
         }
     }
 }

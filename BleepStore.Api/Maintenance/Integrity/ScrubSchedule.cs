@@ -27,7 +27,7 @@ internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options
         var wait = options.Interval < FirstAfter ? options.Interval : FirstAfter;
         while (!stoppingToken.IsCancellationRequested)
         {
-            await Task.Delay(wait, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await time.DelayAsync(wait, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!stoppingToken.IsCancellationRequested && presence.IsLeader)
             {
                 _ = checks.TryStartScrub(options.Rate, withChecksums: false, fromStart: false);
