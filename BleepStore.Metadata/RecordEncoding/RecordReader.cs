@@ -75,13 +75,13 @@ internal ref struct RecordReader
 
     public readonly UInt128 Id() => _value.Length == 16 ? BinaryPrimitives.ReadUInt128BigEndian(_value) : throw Damaged();
 
-    /// <summary>A reader of the nested message that the field holds.</summary>
+    /// <summary>Returns a reader for the nested message in the current field.</summary>
     public readonly RecordReader Message() => new(_value, position: 0);
 
     /// <summary>True when nothing is left to read.</summary>
     public readonly bool AtEnd => _position == _bytes.Length;
 
-    /// <summary>A bare number within packed bytes.</summary>
+    /// <summary>Reads an untagged varint from a packed field.</summary>
     public ulong VarInt()
     {
         var value = 0ul;
@@ -103,5 +103,5 @@ internal ref struct RecordReader
         throw Damaged();
     }
 
-    public static MetadataFormatException Damaged() => new("A metadata record is damaged: its fields do not end where its bytes do.");
+    public static MetadataFormatException Damaged() => new("A metadata record is corrupt: a field is truncated or invalid.");
 }

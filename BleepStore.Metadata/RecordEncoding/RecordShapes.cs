@@ -5,7 +5,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The shapes of records as JSON.</summary>
+/// <summary>The JSON serializer context for metadata records.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -33,13 +33,13 @@ namespace BleepStore.Metadata.RecordEncoding;
 [JsonSerializable(typeof(Commands.PutObject))]
 internal sealed partial class RecordShapes : JsonSerializerContext;
 
-/// <summary>A name with its value, in the order that lists of them have: <c>["name","value"]</c>.</summary>
+/// <summary>Serializes a key-value pair as <c>["name","value"]</c>, so that lists of pairs keep their order.</summary>
 internal sealed class PairAsJson : JsonConverter<KeyValuePair<string, string>>
 {
     public override KeyValuePair<string, string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {
         var pair = KeyValuePair.Create(Next(ref reader), Next(ref reader));
-        return reader.Read() && reader.TokenType == JsonTokenType.EndArray ? pair : throw new JsonException("A name and a value are expected.");
+        return reader.Read() && reader.TokenType == JsonTokenType.EndArray ? pair : throw new JsonException("Expected a name and a value.");
     }
 
     public override void Write(Utf8JsonWriter writer, KeyValuePair<string, string> value, JsonSerializerOptions options)
@@ -50,5 +50,5 @@ internal sealed class PairAsJson : JsonConverter<KeyValuePair<string, string>>
         writer.WriteEndArray();
     }
 
-    private static string Next(ref Utf8JsonReader reader) => reader.Read() && reader.GetString() is { } text ? text : throw new JsonException("A text is expected.");
+    private static string Next(ref Utf8JsonReader reader) => reader.Read() && reader.GetString() is { } text ? text : throw new JsonException("Expected a string.");
 }

@@ -3,16 +3,13 @@ using System.Text;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>
-/// Writes one record as bytes: a format version, then fields of tag and value. Defaults are left out, so that a record costs what it says.
-/// Reusable; not thread safe.
-/// </summary>
+/// <summary>Encodes a record as a format version followed by tagged fields. Default values are omitted to save space. Reusable but not thread-safe.</summary>
 internal sealed class RecordWriter
 {
     private byte[] _buffer = new byte[1024];
     private int _length;
 
-    /// <summary>The bytes written since <see cref="Begin"/>; valid until the next one.</summary>
+    /// <summary>The encoded record. Valid until the next call to <see cref="Begin"/>.</summary>
     public ReadOnlySpan<byte> Written => _buffer.AsSpan(0, _length);
 
     /// <summary>Starts a record.</summary>
@@ -24,7 +21,7 @@ internal sealed class RecordWriter
         return this;
     }
 
-    /// <summary>A whole number; 0 is left out.</summary>
+    /// <summary>Writes an integer unless it is 0.</summary>
     public void Number(int field, long value)
     {
         if (value != 0)
@@ -34,13 +31,13 @@ internal sealed class RecordWriter
         }
     }
 
-    /// <summary>A truth; false is left out.</summary>
+    /// <summary>Writes a Boolean unless it is false.</summary>
     public void Flag(int field, bool value) => Number(field, value ? 1 : 0);
 
-    /// <summary>A time with a resolution of 100 ns, in UTC; the default is left out.</summary>
+    /// <summary>Writes a timestamp as UTC ticks unless it is the default.</summary>
     public void Time(int field, DateTimeOffset value) => Number(field, value.UtcTicks);
 
-    /// <summary>A text; one that equals <paramref name="omitted"/> is left out.</summary>
+    /// <summary>Writes a string unless it equals <paramref name="omitted"/>.</summary>
     public void Text(int field, string value, string omitted = "")
     {
         if (value != omitted)
@@ -49,7 +46,7 @@ internal sealed class RecordWriter
         }
     }
 
-    /// <summary>A text; null is left out, an empty one is kept.</summary>
+    /// <summary>Writes a string, even an empty one, unless it is null.</summary>
     public void OptionalText(int field, string? value)
     {
         if (value is not null)
@@ -61,7 +58,7 @@ internal sealed class RecordWriter
         }
     }
 
-    /// <summary>Bytes; none are left out.</summary>
+    /// <summary>Writes a byte string unless it is empty.</summary>
     public void Bytes(int field, ReadOnlySpan<byte> value)
     {
         if (!value.IsEmpty)
@@ -73,7 +70,7 @@ internal sealed class RecordWriter
         }
     }
 
-    /// <summary>A 16-byte id, big-endian; 0 is left out.</summary>
+    /// <summary>Writes a 16-byte big-endian id unless it is 0.</summary>
     public void Id(int field, UInt128 value)
     {
         if (value != UInt128.Zero)
@@ -84,7 +81,7 @@ internal sealed class RecordWriter
         }
     }
 
-    /// <summary>Opens a nested message; give the answer to <see cref="EndMessage"/>.</summary>
+    /// <summary>Starts a nested message. Pass the return value to <see cref="EndMessage"/>.</summary>
     public int BeginMessage(int field)
     {
         Tag(field, RecordFormat.Bytes);
@@ -102,7 +99,7 @@ internal sealed class RecordWriter
             return;
         }
 
-        // The one byte kept for the length is too small: move the message on by what more it needs.
+        // Only one byte was reserved for the length, so shift the message to fit a longer prefix.
         Span<byte> prefix = stackalloc byte[RecordFormat.LongestVarInt];
         var size = RecordFormat.WriteVarInt(prefix, (ulong)length);
         Room(size - 1);
@@ -111,7 +108,7 @@ internal sealed class RecordWriter
         _length += size - 1;
     }
 
-    /// <summary>A bare number within packed bytes.</summary>
+    /// <summary>Writes an untagged varint in a packed field.</summary>
     public void VarInt(ulong value) => _length += RecordFormat.WriteVarInt(Room(RecordFormat.LongestVarInt), value);
 
     private void Tag(int field, int kind) => VarInt(((ulong)field << 1) | (uint)kind);
@@ -127,22 +124,22 @@ internal sealed class RecordWriter
     }
 }
 
-/// <summary>The facts of the record format that writer and reader share.</summary>
+/// <summary>Constants and primitives of the binary record format.</summary>
 internal static class RecordFormat
 {
     /// <summary>First byte of every record. A release reads every version up to its own.</summary>
     public const byte Version = 1;
 
-    /// <summary>A field that is a zigzag number.</summary>
+    /// <summary>The wire type for zigzag-encoded integers.</summary>
     public const int VarInt = 0;
 
-    /// <summary>A field that is a length and that many bytes.</summary>
+    /// <summary>The wire type for length-prefixed bytes.</summary>
     public const int Bytes = 1;
 
-    /// <summary>Bytes of the longest number.</summary>
+    /// <summary>The maximum size of a varint in bytes.</summary>
     public const int LongestVarInt = 10;
 
-    /// <summary>Writes a number in groups of seven bits, lowest first; the answer is how many bytes it took.</summary>
+    /// <summary>Writes a base-128 varint, least significant group first, and returns its size.</summary>
     public static int WriteVarInt(Span<byte> target, ulong value)
     {
         var length = 0;

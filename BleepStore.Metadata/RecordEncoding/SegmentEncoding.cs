@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.RecordEncoding;
 
 /// <summary>
-/// The bytes of a <see cref="Segment"/>: the way back from metadata to blobs, so never changed, only added to. Field 7 is kept free for
-/// a part number.
+/// Binary encoding for <see cref="Segment"/>. Segments are the only link from metadata to blobs, so fields may be added but never changed. Field 7 is
+/// reserved for a part number.
 /// </summary>
 internal static class SegmentEncoding
 {

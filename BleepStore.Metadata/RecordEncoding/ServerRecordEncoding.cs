@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a <see cref="ServerRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="ServerRecord"/>.</summary>
 internal static class ServerRecordEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, ServerRecord record)

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of an <see cref="UploadRecord"/>.</summary>
+/// <summary>Binary encoding for <see cref="UploadRecord"/>.</summary>
 internal static class UploadRecordEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, UploadRecord record)

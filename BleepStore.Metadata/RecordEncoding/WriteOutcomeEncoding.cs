@@ -2,7 +2,7 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>The bytes of a remembered <see cref="WriteOutcome"/>.</summary>
+/// <summary>Binary encoding for <see cref="WriteOutcome"/>.</summary>
 internal static class WriteOutcomeEncoding
 {
     public static void Write(RecordWriter writer, WriteOutcome outcome)

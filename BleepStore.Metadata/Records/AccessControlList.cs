@@ -2,14 +2,14 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>What kind of grantee a grant names. The numbers reach disk.</summary>
+/// <summary>The type of an ACL grantee. The numeric values are persisted.</summary>
 public enum GranteeKind
 {
     CanonicalUser = 1,
     Group = 2,
 }
 
-/// <summary>What a grant permits. The numbers reach disk.</summary>
+/// <summary>An ACL permission. The numeric values are persisted.</summary>
 public enum AclPermission
 {
     Read = 1,
@@ -25,7 +25,7 @@ public enum AclPermission
 /// <param name="Permission">What is granted.</param>
 public sealed record AclGrant(GranteeKind Kind, string Grantee, AclPermission Permission);
 
-/// <summary>Who owns a bucket or object and who else may touch it.</summary>
+/// <summary>The owner and grants of a bucket or object.</summary>
 /// <param name="OwnerId">Canonical id of the owning account.</param>
 /// <param name="Grants">Grants in the order given.</param>
 public sealed record AccessControlList(string OwnerId, ImmutableArray<AclGrant> Grants);

@@ -2,21 +2,21 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>An account: the owner of buckets and objects.</summary>
 /// <param name="Id">Canonical id.</param>
-/// <param name="DisplayName">Shown beside the id in listings and ACLs.</param>
-/// <param name="Email">Address by which an ACL grant can name the account; null when it has none.</param>
+/// <param name="DisplayName">The name shown in listings and ACLs.</param>
+/// <param name="Email">The email address that ACL grants can use to identify the account, if any.</param>
 public sealed record AccountRecord(string Id, string DisplayName, string? Email);
 
-/// <summary>Who made a credential. The numbers reach disk.</summary>
+/// <summary>How a credential was created. The numeric values are persisted.</summary>
 public enum CredentialOrigin
 {
-    /// <summary>Root or <c>auth.users</c>: configuration is authoritative at each start.</summary>
+    /// <summary>Defined by the root credentials or <c>auth.users</c> and synchronized with the configuration at startup.</summary>
     Configuration = 1,
 
-    /// <summary>Made through the admin API: stays until it is deleted there.</summary>
+    /// <summary>Created through the admin API and kept until explicitly deleted.</summary>
     Admin = 2,
 }
 
-/// <summary>An access key. Its secret is wrapped by the root key and never stands here in the clear.</summary>
+/// <summary>An access key. Its secret is wrapped with the root key and never stored in plaintext.</summary>
 public sealed record CredentialRecord
 {
     public required string AccessKey { get; init; }
@@ -25,12 +25,12 @@ public sealed record CredentialRecord
 
     public required string AccountId { get; init; }
 
-    /// <summary>Id of the principal within its account; the account id itself for its root.</summary>
+    /// <summary>The principal id within the account. For the account root, this is the account id.</summary>
     public required string PrincipalId { get; init; }
 
     public required string DisplayName { get; init; }
 
-    /// <summary>True when the key acts with all rights of its account.</summary>
+    /// <summary>Whether the key has full permissions in its account.</summary>
     public bool IsAccountRoot { get; init; }
 
     /// <summary>True for the one key that may use the admin API without a policy.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>Whether a bucket keeps old versions. The numbers reach disk.</summary>
+/// <summary>A bucket's versioning state. The numeric values are persisted.</summary>
 public enum VersioningState
 {
     Unversioned = 0,
@@ -10,10 +10,10 @@ public enum VersioningState
     Suspended = 2,
 }
 
-/// <summary>One bucket and everything configured on it.</summary>
+/// <summary>A bucket and its configuration.</summary>
 public sealed record BucketRecord
 {
-    /// <summary>Assigned by the store, never reused: it prefixes the keys of all rows of the bucket.</summary>
+    /// <summary>A store-assigned id that prefixes the keys of the bucket's rows. Never reused.</summary>
     public long BucketId { get; init; }
 
     public required string Name { get; init; }
@@ -31,15 +31,15 @@ public sealed record BucketRecord
 
     public bool ObjectLockEnabled { get; init; }
 
-    /// <summary>How new versions are retained that say nothing themselves; null for not at all.</summary>
+    /// <summary>The retention applied to new versions that do not specify their own, if any.</summary>
     public DefaultRetention? DefaultRetention { get; init; }
 
-    /// <summary>One document per configured subresource, by its query name; its text is the S3 layer's.</summary>
+    /// <summary>Configuration documents by subresource name. Only the S3 layer interprets their content.</summary>
     public ImmutableSortedDictionary<string, string> Configurations { get; init; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 }
 
-/// <summary>Running counters of a bucket.</summary>
-/// <param name="Objects">Current objects: versions beside them and delete markers do not count.</param>
-/// <param name="Bytes">Plain sizes of all versions summed, noncurrent ones too: what the bucket stores.</param>
+/// <summary>A bucket's usage counters.</summary>
+/// <param name="Objects">The number of current objects, excluding noncurrent versions and delete markers.</param>
+/// <param name="Bytes">The logical size of all versions, including noncurrent ones.</param>
 public readonly record struct BucketCounters(long Objects, long Bytes);

@@ -1,24 +1,23 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>Whose key protects the bytes of an object. The numbers reach disk.</summary>
+/// <summary>The server-side encryption mode. The numeric values are persisted.</summary>
 public enum EncryptionMode
 {
-    /// <summary>A key of the store itself: <c>x-amz-server-side-encryption: AES256</c>.</summary>
+    /// <summary>A store-managed key (<c>x-amz-server-side-encryption: AES256</c>).</summary>
     SseS3 = 1,
 
-    /// <summary>A key of the configured ring, by name: <c>aws:kms</c>.</summary>
+    /// <summary>A named key from the configured key ring (<c>aws:kms</c>).</summary>
     SseKms = 2,
 
-    /// <summary>A key that the client sends with each request and that is stored nowhere.</summary>
+    /// <summary>A customer-provided key that is sent with each request and never stored.</summary>
     SseC = 3,
 }
 
-/// <summary>How the bytes of an object, upload or part are encrypted: everything but the key that opens <see cref="WrappedKey"/>.</summary>
-/// <param name="Mode">Whose key it is.</param>
-/// <param name="WrappedKey">The data key of the bytes, wrapped; opaque to the metadata.</param>
+/// <summary>The encryption parameters of an object, upload or part, excluding the key that unwraps <see cref="WrappedKey"/>.</summary>
+/// <param name="WrappedKey">The wrapped data key. Opaque to the metadata layer.</param>
 public sealed record EncryptionRecord(EncryptionMode Mode, ReadOnlyMemory<byte> WrappedKey)
 {
-    /// <summary>Name of the wrapping key: number of the store's key, or id or ARN of the ring's as the client named it; empty for a customer's.</summary>
+    /// <summary>The wrapping key: a store key number for SSE-S3, the id or ARN given by the client for SSE-KMS, or empty for SSE-C.</summary>
     public string KeyId { get; init; } = "";
 
     /// <summary>Encryption context of SSE-KMS as the client sent it (base64 of JSON); null for none.</summary>

@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>What a garbage row names. The numbers reach disk.</summary>
+/// <summary>The kind of data that a garbage row refers to. The numeric values are persisted.</summary>
 public enum GarbageKind
 {
     /// <summary>One segment's bytes.</summary>
@@ -12,21 +12,20 @@ public enum GarbageKind
     /// <summary>The parts of a completed upload that Complete did not list.</summary>
     UnlistedParts = 3,
 
-    /// <summary>Everything below a deleted bucket: its open uploads.</summary>
+    /// <summary>The open uploads of a deleted bucket.</summary>
     Bucket = 4,
 }
 
-/// <summary>Something no row refers to any more, waiting until no reader can still hold it.</summary>
-/// <param name="Sequence">Sequence of the command that dropped it; collected only when no older reader is registered.</param>
+/// <summary>Unreferenced data that can be deleted once no reader has it pinned.</summary>
+/// <param name="Sequence">The sequence of the deleting command. Collection waits for readers that registered earlier.</param>
 /// <param name="Ordinal">Distinguishes rows of one command.</param>
-/// <param name="Kind">What is named.</param>
 /// <param name="Segment">The segment, for <see cref="GarbageKind.Segment"/>.</param>
 /// <param name="UploadId">The upload, for the two upload kinds.</param>
 /// <param name="BucketId">The bucket, for <see cref="GarbageKind.Bucket"/>.</param>
 public sealed record GarbageEntry(long Sequence, int Ordinal, GarbageKind Kind, Segment? Segment = null, string? UploadId = null,
     long BucketId = 0);
 
-/// <summary>Who a blob of a storage backend belongs to: exactly one object version or part. Inline bytes have no such row.</summary>
+/// <summary>Maps a blob to the single object version or part that owns it. Inline bodies have no owner row.</summary>
 /// <param name="BlobId">The blob.</param>
 /// <param name="BucketId">Bucket of the object; 0 for a part.</param>
 /// <param name="Key">Key of the object; null for a part.</param>
@@ -39,8 +38,8 @@ public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long 
     public string Backend { get; init; } = "";
 }
 
-/// <summary>One start of a node.</summary>
-/// <param name="Node">Number of the node; 0 embedded.</param>
-/// <param name="Boot">Counts up for ever.</param>
-/// <param name="Swept">True when blobs of that boot without an owner are known to be gone.</param>
+/// <summary>A record of one node startup.</summary>
+/// <param name="Node">The node number; 0 for an embedded store.</param>
+/// <param name="Boot">The boot number, which only increases.</param>
+/// <param name="Swept">Whether this boot's orphaned blobs have been swept.</param>
 public readonly record struct BootRecord(uint Node, uint Boot, bool Swept);

@@ -4,13 +4,12 @@ using System.Text;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>Unique ids of identities, in the form that AWS gives them: four letters that tell the kind, and seventeen of base 32.</summary>
+/// <summary>Generates AWS-style unique ids: a four-letter type prefix followed by 17 Base32 characters.</summary>
 public static class IdentityIds
 {
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     private const int Letters = 17;
 
-    /// <summary>The letters that ids of a kind begin with.</summary>
     public static string PrefixOf(IdentityKind kind) => kind switch
     {
         IdentityKind.Group => "AGPA",
@@ -19,10 +18,10 @@ public static class IdentityIds
         _ => "AIDA",
     };
 
-    /// <summary>A fresh id from the system's random source.</summary>
+    /// <summary>Creates a random id.</summary>
     public static string Create(IdentityKind kind) => PrefixOf(kind) + RandomNumberGenerator.GetString(Alphabet, Letters);
 
-    /// <summary>The id of an identity that a command makes as a side effect: the same wherever the command is applied.</summary>
+    /// <summary>Derives a deterministic id, so that a command creates the same identity on every replica.</summary>
     internal static string Derive(IdentityKind kind, string accountId, string name, DateTimeOffset time)
     {
         var seed = string.Create(CultureInfo.InvariantCulture, $"{accountId.Length}:{accountId}/{name}/{time.UtcTicks}");

@@ -2,24 +2,24 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>What an identity is. The numbers reach disk.</summary>
+/// <summary>The type of an IAM entity. The numeric values are persisted.</summary>
 public enum IdentityKind
 {
     User = 1,
     Group = 2,
     Role = 3,
 
-    /// <summary>A managed policy: a document that users, groups and roles of its account are attached to.</summary>
+    /// <summary>A managed policy that can be attached to the account's users, groups and roles.</summary>
     Policy = 4,
 
-    /// <summary>The root of an account: only the list of its access keys is kept here.</summary>
+    /// <summary>The account root. Its record holds only its list of access keys.</summary>
     AccountRoot = 5,
 
-    /// <summary>An OpenID Connect provider, by the name that its ARN has: its URL without the scheme. It has no unique id.</summary>
+    /// <summary>An OpenID Connect provider. Its name is its URL without the scheme, as in its ARN. It has no unique id.</summary>
     OidcProvider = 6,
 }
 
-/// <summary>A user, group, role or managed policy of an account, with everything that decides what it may do.</summary>
+/// <summary>An IAM user, group, role or managed policy, including the data needed for authorization.</summary>
 public sealed record IdentityRecord
 {
     /// <summary>Canonical id of the account.</summary>
@@ -27,10 +27,10 @@ public sealed record IdentityRecord
 
     public required IdentityKind Kind { get; init; }
 
-    /// <summary>Unique within account and kind, whatever the case of its letters; empty for an account root.</summary>
+    /// <summary>The case-insensitive name, unique per account and kind. Empty for the account root.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Never given again, also when the name is: <c>AIDA…</c> of a user, <c>AROA…</c> of a role.</summary>
+    /// <summary>The unique id, such as <c>AIDA…</c> for a user or <c>AROA…</c> for a role. Never reused, even if the name is.</summary>
     public required string Id { get; init; }
 
     /// <summary>Begins and ends with a slash.</summary>
@@ -42,11 +42,11 @@ public sealed record IdentityRecord
 
     public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
-    /// <summary>Policy documents that belong to this identity alone, by name.</summary>
+    /// <summary>Inline policy documents by name.</summary>
     public ImmutableSortedDictionary<string, string> InlinePolicies { get; init; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
-    /// <summary>ARNs of the managed policies attached to it, in the order they were.</summary>
+    /// <summary>The ARNs of attached managed policies, in attachment order.</summary>
     public ImmutableArray<string> AttachedPolicies { get; init; } = [];
 
     /// <summary>Names of the groups that a user is in.</summary>
@@ -55,22 +55,22 @@ public sealed record IdentityRecord
     /// <summary>Access keys of a user or an account root.</summary>
     public ImmutableArray<string> AccessKeys { get; init; } = [];
 
-    /// <summary>The document of a managed policy; the document of a role that says who may take it on; null for others.</summary>
+    /// <summary>A managed policy's document or a role's trust policy; otherwise null.</summary>
     public string? Document { get; init; }
 
     public string? Description { get; init; }
 
-    /// <summary>How long a session of a role may be; 0 for others.</summary>
+    /// <summary>A role's maximum session duration; otherwise 0.</summary>
     public int MaxSessionSeconds { get; init; }
 
-    /// <summary>How many refer to it: members of a group, attachments of a managed policy.</summary>
+    /// <summary>A group's member count or a managed policy's attachment count.</summary>
     public int References { get; init; }
 
     public CredentialOrigin Origin { get; init; }
 
-    /// <summary>What makes an identity an OpenID Connect provider; null for others.</summary>
+    /// <summary>An OpenID Connect provider's settings; otherwise null.</summary>
     public OidcProvider? Provider { get; init; }
 
-    /// <summary>What a name is looked up by: names that differ only in case are one.</summary>
+    /// <summary>Normalizes a name for case-insensitive lookup.</summary>
     public static string KeyOf(string name) => name.ToLowerInvariant();
 }

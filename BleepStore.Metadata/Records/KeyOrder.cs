@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>The order of keys: that of their UTF-8 bytes, which differs from UTF-16's where surrogates meet U+E000 and above.</summary>
+/// <summary>Compares keys in UTF-8 byte order. Unlike UTF-16 ordinal order, this sorts surrogate pairs after U+E000 through U+FFFF.</summary>
 public sealed class KeyOrder : IComparer<string>
 {
     public static readonly KeyOrder Instance = new();
@@ -12,9 +12,7 @@ public sealed class KeyOrder : IComparer<string>
     /// <inheritdoc/>
     public int Compare(string? x, string? y) => Compare(x.AsSpan(), y.AsSpan());
 
-    /// <summary>
-    /// Negative, zero or positive as the UTF-8 bytes of <paramref name="x"/> sort before, with or after those of <paramref name="y"/>.
-    /// </summary>
+    /// <summary>Compares two strings in UTF-8 byte order without encoding them.</summary>
     public static int Compare(ReadOnlySpan<char> x, ReadOnlySpan<char> y)
     {
         var common = x.CommonPrefixLength(y);

@@ -1,46 +1,46 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>How a version is retained. The numbers reach disk.</summary>
+/// <summary>The Object Lock retention mode. The numeric values are persisted.</summary>
 public enum RetentionMode
 {
     None = 0,
 
-    /// <summary>Until its date, unless somebody with the right to it says otherwise.</summary>
+    /// <summary>Retention that an authorized caller can bypass.</summary>
     Governance = 1,
 
-    /// <summary>Until its date, whoever asks.</summary>
+    /// <summary>Retention that no caller can bypass.</summary>
     Compliance = 2,
 }
 
-/// <summary>Whether a version is held without a date. The numbers reach disk.</summary>
+/// <summary>The legal hold status. The numeric values are persisted.</summary>
 public enum LegalHold
 {
-    /// <summary>Nobody ever said.</summary>
+    /// <summary>The status has never been set.</summary>
     Unset = 0,
     Off = 1,
     On = 2,
 }
 
-/// <summary>What keeps a version from being removed: the rules of object lock, for all commands alike.</summary>
-/// <param name="Mode">How it is retained.</param>
-/// <param name="RetainUntil">Until when; without meaning where it is not retained.</param>
-/// <param name="LegalHold">Whether it is held.</param>
+/// <summary>A version's Object Lock state and the rules that all commands use to enforce it.</summary>
+/// <param name="Mode">The retention mode.</param>
+/// <param name="RetainUntil">The end of the retention period. Ignored if there is no retention mode.</param>
+/// <param name="LegalHold">The legal hold status.</param>
 public sealed record ObjectLock(RetentionMode Mode = RetentionMode.None, DateTimeOffset RetainUntil = default, LegalHold LegalHold = LegalHold.Unset)
 {
-    /// <summary>Nothing keeps it.</summary>
+    /// <summary>No retention and no legal hold.</summary>
     public static readonly ObjectLock None = new();
 
-    /// <summary>True when the version must stay. A mode of a later release counts as one that nobody gets around.</summary>
+    /// <summary>Returns whether the version is protected from deletion. An unknown mode from a newer release is treated as compliance mode.</summary>
     /// <param name="now">Command time.</param>
-    /// <param name="bypassesGovernance">True when the caller may, and wants to, pass over governance.</param>
+    /// <param name="bypassesGovernance">Whether the caller requested, and is authorized, to bypass governance retention.</param>
     public bool ForbidsRemoval(DateTimeOffset now, bool bypassesGovernance)
         => LegalHold == LegalHold.On || (IsRetained(now) && !(Mode == RetentionMode.Governance && bypassesGovernance));
 
-    /// <summary>True when its retention may become that one: an active one can only be extended.</summary>
-    /// <param name="mode">The mode wanted.</param>
-    /// <param name="retainUntil">The date wanted.</param>
+    /// <summary>Returns whether a retention change is allowed. Active retention can only be extended, unless governance is bypassed.</summary>
+    /// <param name="mode">The requested mode.</param>
+    /// <param name="retainUntil">The requested end date.</param>
     /// <param name="now">Command time.</param>
-    /// <param name="bypassesGovernance">True when the caller may, and wants to, pass over governance.</param>
+    /// <param name="bypassesGovernance">Whether the caller requested, and is authorized, to bypass governance retention.</param>
     public bool AllowsRetention(RetentionMode mode, DateTimeOffset retainUntil, DateTimeOffset now, bool bypassesGovernance)
         => !IsRetained(now)
             || (mode == Mode && retainUntil >= RetainUntil)
@@ -49,13 +49,13 @@ public sealed record ObjectLock(RetentionMode Mode = RetentionMode.None, DateTim
     private bool IsRetained(DateTimeOffset now) => Mode != RetentionMode.None && now < RetainUntil;
 }
 
-/// <summary>How a bucket retains each new version that says nothing itself.</summary>
+/// <summary>A bucket's default retention for new versions.</summary>
 /// <param name="Mode">The mode.</param>
-/// <param name="Days">Days; 0 where years are given.</param>
-/// <param name="Years">Years; 0 where days are given.</param>
+/// <param name="Days">The period in days, or 0 if given in years.</param>
+/// <param name="Years">The period in years, or 0 if given in days.</param>
 public sealed record DefaultRetention(RetentionMode Mode, int Days, int Years)
 {
-    /// <summary>The lock of a version that is made now: its own retention, where it has one.</summary>
+    /// <summary>Applies the default to a new version unless it specifies its own retention.</summary>
     public ObjectLock ApplyTo(ObjectLock own, DateTimeOffset now)
         => own.Mode != RetentionMode.None ? own : own with { Mode = Mode, RetainUntil = now.AddDays(Days).AddYears(Years) };
 }

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>The system headers that S3 stores with an object and gives back unchanged; null where the client sent none.</summary>
+/// <summary>The standard headers that S3 stores with an object and returns unchanged. Headers that the client did not send are null.</summary>
 public sealed record ContentHeaders(
     string? ContentType = null,
     string? ContentEncoding = null,
@@ -11,7 +11,7 @@ public sealed record ContentHeaders(
     string? CacheControl = null,
     string? Expires = null);
 
-/// <summary>A stored checksum. The numbers are those of the S3 layer and reach disk.</summary>
+/// <summary>A stored checksum. The S3 layer defines the numeric values, which are persisted.</summary>
 /// <param name="Algorithm">1 CRC32, 2 CRC32C, 3 CRC64NVME, 4 SHA1, 5 SHA256.</param>
 /// <param name="Type">1 full object, 2 composite.</param>
 /// <param name="Value">The raw digest, big-endian for CRCs.</param>
@@ -25,17 +25,15 @@ public sealed record ChecksumRecord(int Algorithm, int Type, ReadOnlyMemory<byte
     public override int GetHashCode() => HashCode.Combine(Algorithm, Type, Value.Length);
 }
 
-/// <summary>One version of an object: everything S3 knows of it but its bytes.</summary>
+/// <summary>The metadata of one object version.</summary>
 public sealed record ObjectRecord
 {
     public required string Key { get; init; }
 
-    /// <summary>
-    /// Place among all versions of all keys, assigned by the store: larger is newer. 100 ns of the command's time, made unique.
-    /// </summary>
+    /// <summary>A store-assigned value that orders all versions; higher is newer. It is the command time in ticks, adjusted to be unique.</summary>
     public long Order { get; init; }
 
-    /// <summary>What clients name the version by; opaque. <c>null</c> where <see cref="IsNull"/>.</summary>
+    /// <summary>The opaque version id, or the string <c>"null"</c> if <see cref="IsNull"/> is true.</summary>
     public string VersionId { get; init; } = NullVersion;
 
     /// <summary>True for the version that was written while versioning was off or suspended.</summary>
@@ -43,7 +41,7 @@ public sealed record ObjectRecord
 
     public bool IsDeleteMarker { get; init; }
 
-    /// <summary>Plain size in bytes.</summary>
+    /// <summary>The plaintext size in bytes.</summary>
     public long Size { get; init; }
 
     /// <summary>Entity tag without quotes.</summary>
@@ -64,27 +62,27 @@ public sealed record ObjectRecord
 
     public ChecksumRecord? Checksum { get; init; }
 
-    /// <summary>The object's bytes in order; empty for a multipart object, whose bytes are the parts of <see cref="UploadId"/>.</summary>
+    /// <summary>The object's data segments in order. Empty for a multipart object, whose data is in the parts of <see cref="UploadId"/>.</summary>
     public ImmutableArray<Segment> Segments { get; init; } = [];
 
-    /// <summary>The completed upload whose parts are the object's bytes; null for all others.</summary>
+    /// <summary>The completed upload that holds a multipart object's data; otherwise null.</summary>
     public string? UploadId { get; init; }
 
-    /// <summary>Parts of a multipart object; 0 for all others.</summary>
+    /// <summary>The number of parts in a multipart object; otherwise 0.</summary>
     public int PartCount { get; init; }
 
-    /// <summary>What keeps the version from being removed.</summary>
+    /// <summary>The Object Lock retention and legal hold.</summary>
     public ObjectLock Lock { get; init; } = ObjectLock.None;
 
-    /// <summary>Where a website sends browsers that ask for it; null for nowhere.</summary>
+    /// <summary>The website redirect location, if any.</summary>
     public string? WebsiteRedirect { get; init; }
 
-    /// <summary>How the object's bytes are encrypted; null when they are plain.</summary>
+    /// <summary>The encryption parameters, or null if the object is unencrypted.</summary>
     public EncryptionRecord? Encryption { get; init; }
 
-    /// <summary>The one segment of an object whose bytes the metadata store keeps itself; null for all others.</summary>
+    /// <summary>The object's only segment if its data is stored inline; otherwise null.</summary>
     internal Segment? InlineSegment => Segments is [{ Kind: SegmentKind.Inline } only] ? only : null;
 
-    /// <summary>The version id of objects that have none of their own.</summary>
+    /// <summary>The version id of objects written while versioning is off or suspended.</summary>
     public const string NullVersion = "null";
 }

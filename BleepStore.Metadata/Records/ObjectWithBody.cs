@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>An object and, where the metadata store keeps them, its bytes: all that answers a read of a small object.</summary>
-/// <param name="Object">The current version, or the one that was asked for.</param>
-/// <param name="InlineBody">The bytes of its one segment, where that is inline; else null.</param>
+/// <summary>An object's metadata and inline body, so that a small object can be served from one query.</summary>
+/// <param name="Object">The current or requested version.</param>
+/// <param name="InlineBody">The data if it is stored inline; otherwise null.</param>
 public readonly record struct ObjectWithBody(ObjectRecord Object, ReadOnlyMemory<byte>? InlineBody);

@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>What an account knows of an OpenID Connect provider whose tokens it takes.</summary>
-/// <param name="Url">What the provider calls itself in its tokens, to the last character.</param>
+/// <summary>The settings of an OpenID Connect provider that an account trusts.</summary>
+/// <param name="Url">The issuer URL, which must exactly match the token's issuer claim.</param>
 public sealed record OidcProvider(string Url)
 {
-    /// <summary>Audiences for which tokens may be made out.</summary>
+    /// <summary>The accepted token audiences.</summary>
     public ImmutableArray<string> ClientIds { get; init; } = [];
 
-    /// <summary>SHA-1 of certificates that vouch for the provider's server beside the authorities of the system: 40 hex digits in lower case.</summary>
+    /// <summary>SHA-1 thumbprints (40 lowercase hex digits) of certificates trusted in addition to the system CAs.</summary>
     public ImmutableArray<string> Thumbprints { get; init; } = [];
 }

@@ -2,29 +2,29 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>A server that uses a shared store together with others, as it last reported itself.</summary>
+/// <summary>The latest heartbeat of a server that uses a shared store.</summary>
 public sealed record ServerRecord
 {
-    /// <summary>Number of its boot, which no other server ever had.</summary>
+    /// <summary>The boot number, which uniquely identifies the server process.</summary>
     public required uint Boot { get; init; }
 
-    /// <summary>What people call it: the name of its machine.</summary>
+    /// <summary>The host name, for display.</summary>
     public string Name { get; init; } = "";
 
     public DateTimeOffset StartedAt { get; init; }
 
-    /// <summary>How often it has reported: who sees the same number for long takes it for dead.</summary>
+    /// <summary>The heartbeat counter. Other servers declare this one dead if it stops advancing.</summary>
     public long Beat { get; init; }
 
-    /// <summary>True for the one that does what must be done once for all.</summary>
+    /// <summary>Whether this server is the maintenance leader.</summary>
     public bool IsLeader { get; init; }
 
-    /// <summary>Nothing that was dropped up to this sequence is still read there, but for what is held by name.</summary>
+    /// <summary>The sequence up to which the server needs no garbage except what it has explicitly pinned.</summary>
     public long OldestSequence { get; init; }
 
-    /// <summary>Blobs that are being read there.</summary>
+    /// <summary>The blobs pinned by the server's readers.</summary>
     public ImmutableArray<UInt128> HeldBlobs { get; init; } = [];
 
-    /// <summary>Uploads whose parts are being read there.</summary>
+    /// <summary>The uploads pinned by the server's readers.</summary>
     public ImmutableArray<string> HeldUploads { get; init; } = [];
 }

@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>A key of the store itself, which wraps data keys of objects.</summary>
-/// <param name="Id">Its number; the first is 1.</param>
+/// <summary>A store-managed key that wraps object data keys.</summary>
+/// <param name="Id">The key number, starting at 1.</param>
 /// <param name="WrappedKey">The key, wrapped by the root key; opaque to the metadata.</param>
 public sealed record StoreKeyRecord(int Id, ReadOnlyMemory<byte> WrappedKey);

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>An open multipart upload and what its object will get.</summary>
+/// <summary>An in-progress multipart upload and the attributes of the object it will create.</summary>
 public sealed record UploadRecord
 {
     /// <summary>Opaque to clients; sorts by initiation.</summary>
@@ -27,23 +27,23 @@ public sealed record UploadRecord
 
     public string StorageClass { get; init; } = "STANDARD";
 
-    /// <summary>Checksum algorithm the client named (numbers of <see cref="ChecksumRecord"/>); 0 when it named none.</summary>
+    /// <summary>The requested checksum algorithm (see <see cref="ChecksumRecord"/>), or 0 if none.</summary>
     public int ChecksumAlgorithm { get; init; }
 
-    /// <summary>1 full object, 2 composite, 0 when the client named no algorithm.</summary>
+    /// <summary>1 for full object, 2 for composite, or 0 if no algorithm was requested.</summary>
     public int ChecksumType { get; init; }
 
-    /// <summary>What the object's first version will be kept by.</summary>
+    /// <summary>The Object Lock settings for the completed object.</summary>
     public ObjectLock Lock { get; init; } = ObjectLock.None;
 
-    /// <summary>Where a website sends browsers that ask for it; null for nowhere.</summary>
+    /// <summary>The website redirect location, if any.</summary>
     public string? WebsiteRedirect { get; init; }
 
-    /// <summary>How the bytes of parts and object are encrypted; null when they are plain.</summary>
+    /// <summary>The encryption parameters, or null if the upload is unencrypted.</summary>
     public EncryptionRecord? Encryption { get; init; }
 }
 
-/// <summary>One uploaded part. It stays a row under its upload id when the upload is completed.</summary>
+/// <summary>An uploaded part. Its row remains under the upload id after the upload completes.</summary>
 public sealed record PartRecord
 {
     public required string UploadId { get; init; }
@@ -51,29 +51,29 @@ public sealed record PartRecord
     /// <summary>1 to 10,000.</summary>
     public required int PartNumber { get; init; }
 
-    /// <summary>Plain size in bytes.</summary>
+    /// <summary>The plaintext size in bytes.</summary>
     public long Size { get; init; }
 
-    /// <summary>Entity tag without quotes: the MD5 of the part, but for those encrypted by keys of the ring or of a customer.</summary>
+    /// <summary>The unquoted ETag. This is the part's MD5 unless it uses SSE-KMS or SSE-C.</summary>
     public string ETag { get; init; } = "";
 
     public DateTimeOffset LastModified { get; init; }
 
-    /// <summary>The checksum that clients are told of: sent by one, or of the algorithm that the upload names; null when there is none such.</summary>
+    /// <summary>The checksum reported to clients, if the client sent one or the upload specifies an algorithm.</summary>
     public ChecksumRecord? Checksum { get; init; }
 
-    /// <summary>The CRC64NVME that the object's checksum is made of where the upload names no algorithm; null where it names one.</summary>
+    /// <summary>The CRC64NVME used to compute the object's default checksum. Null if the upload specifies an algorithm.</summary>
     public ChecksumRecord? WholeChecksum { get; init; }
 
     public ImmutableArray<Segment> Segments { get; init; } = [];
 
-    /// <summary>How the part's bytes are encrypted, which is as its upload says: so that a part can be verified by itself.</summary>
+    /// <summary>A copy of the upload's encryption parameters, so that the part can be verified independently.</summary>
     public EncryptionRecord? Encryption { get; init; }
 }
 
-/// <summary>One part of a completed upload as its manifest lists it.</summary>
+/// <summary>An entry in a completed upload's manifest.</summary>
 /// <param name="PartNumber">1 to 10,000.</param>
-/// <param name="Size">Plain size in bytes.</param>
+/// <param name="Size">The plaintext size in bytes.</param>
 public readonly record struct ManifestPart(int PartNumber, long Size);
 
 /// <summary>Up to 1,000 consecutive listed parts of a completed upload, so that a range or part read touches one row.</summary>
@@ -86,19 +86,17 @@ public sealed record ManifestChunk(string UploadId, int Chunk, long Offset, Immu
     /// <summary>Parts per chunk.</summary>
     public const int PartsPerChunk = 1000;
 
-    /// <summary>True when the byte at an offset of the object lies in one of the chunk's parts.</summary>
+    /// <summary>Returns whether this chunk contains the given object offset.</summary>
     public bool Holds(long offset) => offset >= Offset && offset - Offset < Parts.Sum(part => part.Size);
 }
 
-/// <summary>The remembered answer of a completed upload, so that the same Complete again within a day gets the same answer.</summary>
+/// <summary>The result of a completed upload, retained for a day so that CompleteMultipartUpload is idempotent.</summary>
 /// <param name="UploadId">The completed upload.</param>
-/// <param name="BucketId">Its bucket.</param>
-/// <param name="Key">Its key.</param>
 /// <param name="PartListDigest">SHA-256 of the part list that was completed.</param>
 /// <param name="CompletedAt">Command time.</param>
-/// <param name="Outcome">What was answered.</param>
-/// <param name="ETag">ETag of the object made.</param>
-/// <param name="Checksum">Checksum of the object made, if any.</param>
+/// <param name="Outcome">The original result.</param>
+/// <param name="ETag">The ETag of the resulting object.</param>
+/// <param name="Checksum">The checksum of the resulting object, if any.</param>
 public sealed record CompletedUploadRecord(
     string UploadId,
     long BucketId,

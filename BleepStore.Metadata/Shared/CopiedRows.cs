@@ -2,7 +2,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Rows of a shared database in a file of this machine, which SQLite makes among the temporary ones and removes in the end.</summary>
+/// <summary>A local copy of a shared database's rows, stored in a temporary SQLite database that is deleted on disposal.</summary>
 internal sealed class CopiedRows : IRowReader
 {
     private readonly Lock _lock = new();
@@ -15,7 +15,7 @@ internal sealed class CopiedRows : IRowReader
         _rows = new RowQueries(_database);
     }
 
-    /// <summary>The head as of the moment that the rows show.</summary>
+    /// <summary>The head that is consistent with the copied rows.</summary>
     public HeadRow? Head { get; set; }
 
     public void Put(IReadOnlyList<StoredRow> rows)
@@ -32,7 +32,7 @@ internal sealed class CopiedRows : IRowReader
         }
     }
 
-    /// <summary>Makes rows what they are found to be, present or absent.</summary>
+    /// <summary>Applies read results: updates the rows that were found and deletes the rest.</summary>
     public void Put(IReadOnlyList<RowKey> keys, IReadOnlyList<FoundRow> rows)
     {
         lock (_lock)

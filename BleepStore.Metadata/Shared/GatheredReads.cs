@@ -1,14 +1,13 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Lets reads of few rows that come together travel in one request: while one is on its way, the next ones gather. Who is alone waits for nobody.
+/// Coalesces concurrent point reads into batched requests. Reads queue only while other requests are in flight, so batching adds no latency when the
+/// store is idle.
 /// </summary>
-/// <param name="rows">The rows.</param>
-/// <param name="withCompanions">How all of these are read.</param>
-/// <param name="retries">Repeats what fails.</param>
+/// <param name="withCompanions">Whether to fetch companion rows too.</param>
 internal sealed class GatheredReads(IRowReader rows, bool withCompanions, Retries retries)
 {
-    // Two requests on their way keep both the database and this server busy.
+    // Two concurrent requests keep both the database and this server busy.
     private const int Lanes = 2;
     private const int RowsPerRequest = 100;
 
@@ -16,7 +15,7 @@ internal sealed class GatheredReads(IRowReader rows, bool withCompanions, Retrie
     private readonly Queue<Question> _waiting = new();
     private int _running;
 
-    /// <summary>The rows of a few keys, in their order.</summary>
+    /// <summary>Reads rows and returns them in the same order as the keys.</summary>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
     {
         if (rows.IsNear)
@@ -53,7 +52,7 @@ internal sealed class GatheredReads(IRowReader rows, bool withCompanions, Retrie
         {
             try
             {
-                // Many ask for the same row.
+                // Deduplicate, since concurrent callers often read the same row.
                 var places = new Dictionary<RowKey, int>();
                 foreach (var key in questions.SelectMany(question => question.Keys))
                 {
@@ -67,7 +66,7 @@ internal sealed class GatheredReads(IRowReader rows, bool withCompanions, Retrie
                     question.Answer.TrySetResult([.. question.Keys.Select(key => found[places[key]])]);
                 }
             }
-#pragma warning disable CA1031 // Told to those who asked.
+#pragma warning disable CA1031 // The exception is propagated to the waiting callers.
             catch (Exception error)
             {
                 questions.ForEach(question => question.Answer.TrySetException(error));

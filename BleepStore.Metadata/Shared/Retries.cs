@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Repeats what a database did not do, for a bounded time and with growing pauses of random length, so that many callers do not come back together. One that has not
-/// answered for as long as a caller waits is asked once by each of the next ones, until it answers.
+/// Retries database requests with exponential backoff and jitter until a timeout. If the database is unavailable for a full timeout, a circuit
+/// breaker limits each later request to one attempt until a request succeeds.
 /// </summary>
 internal sealed class Retries(TimeProvider time, TimeSpan patience)
 {
@@ -17,7 +17,7 @@ internal sealed class Retries(TimeProvider time, TimeSpan patience)
     private long _lastSuccess;
     private long _goneAt;
 
-    /// <summary>Reads until it succeeds; every failure that may pass is tried again.</summary>
+    /// <summary>Runs a read, retrying transient failures until the timeout.</summary>
     public async ValueTask<T> ReadAsync<T>(Func<CancellationToken, ValueTask<T>> read, CancellationToken cancellationToken)
     {
         for (var attempt = Begin(); ;)
@@ -34,16 +34,16 @@ internal sealed class Retries(TimeProvider time, TimeSpan patience)
             }
             catch (RowStoreException e)
             {
-                // Nothing changed, whatever became of the question.
+                // A failed read has no side effects, so its outcome is never unknown.
                 throw ToPublic(e, outcomeUnknown: false);
             }
         }
     }
 
-    /// <summary>Begins to count.</summary>
+    /// <summary>Starts the retry timer for an operation.</summary>
     public Attempt Begin() => new(this);
 
-    /// <summary>What callers of the engine are told.</summary>
+    /// <summary>Translates a row store failure to the public metadata exception.</summary>
     public static IOException ToPublic(RowStoreException e, bool outcomeUnknown)
         => outcomeUnknown ? new MetadataUnavailableException(e.Message, outcomeUnknown, e) : e.Fault switch
         {
@@ -52,7 +52,7 @@ internal sealed class Retries(TimeProvider time, TimeSpan patience)
             _ => new MetadataUnavailableException(e.Message, outcomeUnknown, e),
         };
 
-    /// <summary>How long something was tried.</summary>
+    /// <summary>The retry state of one operation.</summary>
     internal sealed class Attempt(Retries retries)
     {
         private readonly long _begun = retries._time.GetTimestamp();
@@ -60,7 +60,7 @@ internal sealed class Retries(TimeProvider time, TimeSpan patience)
 
         private bool HasTime => retries._time.GetElapsedTime(_begun) < retries._patience;
 
-        // Known for as long as callers come back to find it so.
+        // The circuit stays open while requests keep failing, and closes after one timeout without a failure.
         private bool IsGone => Volatile.Read(ref retries._goneAt) is not 0 and var since && retries._time.GetElapsedTime(since) < retries._patience;
 
         public bool MayRepeat(RowStoreException e)
@@ -83,7 +83,7 @@ internal sealed class Retries(TimeProvider time, TimeSpan patience)
             return false;
         }
 
-        /// <summary>The database answered.</summary>
+        /// <summary>Records a success and closes the circuit.</summary>
         public void Succeed()
         {
             Volatile.Write(ref retries._lastSuccess, retries._time.GetTimestamp());

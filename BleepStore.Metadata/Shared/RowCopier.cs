@@ -3,10 +3,10 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Copies all rows as they are at one moment out of a database that shows no earlier state. Its entry in the head makes every commit of every server leave a
-/// row with the keys that it changed; so what changed under the copy is read again, until the rest is so little that the servers can wait for it.
+/// Builds a consistent snapshot of a database that lacks long-lived snapshots. While the copier is registered in the head, every commit logs the keys
+/// it changes. The copier rereads those keys until few remain, then briefly pauses writers to finish.
 /// </summary>
-#pragma warning disable CA1001 // Whoever asked for the copy disposes it.
+#pragma warning disable CA1001 // The caller owns and disposes the copy.
 internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider time, long id)
 #pragma warning restore CA1001
 {
@@ -22,8 +22,8 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
     private long _seenAt;
     private long _next;
 
-    /// <summary>Makes the copy. Whoever asked disposes it.</summary>
-    /// <exception cref="MetadataBusyException">Somebody else makes one.</exception>
+    /// <summary>Copies all rows. The caller must dispose the result.</summary>
+    /// <exception cref="MetadataBusyException">Another copy is in progress.</exception>
     public async ValueTask<IRowReader> CopyAsync(CancellationToken cancellationToken)
     {
         var mayCommit = true;
@@ -32,7 +32,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
             var now = time.GetUtcNow();
             (_, _next) = await ChangeHeadAsync(
                 head => head.Copier is { } other && other.Id != id && !other.IsGone(now)
-                    ? throw new MetadataBusyException("Another process copies the metadata, as a backup does. Try again when it has ended.")
+                    ? throw new MetadataBusyException("Another process, such as a backup, is copying the metadata. Try again after it finishes.")
                     : head with { Copier = new Copier(id, now) },
                 [],
                 cancellationToken);
@@ -45,7 +45,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
 
             for (var isOneMoment = false; !isOneMoment;)
             {
-                // The servers wait a little for whose turn it is.
+                // Reserving the head makes the other writers pause briefly.
                 var (head, version) = await ChangeHeadAsync(Own(head => head with { ReservedFor = id }), [], cancellationToken);
                 await CatchUpAsync(cancellationToken);
                 isOneMoment = (await retries.ReadAsync(store.ReadHeadAsync, cancellationToken))?.Version == version;
@@ -68,9 +68,9 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
         }
     }
 
-    /// <summary>The row that a commit leaves for whoever copies.</summary>
+    /// <summary>Builds the change log row that a commit writes while a copy is in progress.</summary>
     /// <param name="version">The head's version before the commit.</param>
-    /// <param name="changes">What it changes.</param>
+    /// <param name="changes">The changed keys.</param>
     public static KeyValuePair<RowKey, RowChange> Note(long version, IEnumerable<RowKey> changes, RecordWriter writer)
     {
         writer.Begin();
@@ -93,7 +93,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
                 continue;
             }
 
-            // What a bucket has that is made from here on is noted by those commits.
+            // Rows in buckets created after this point are picked up from the change log.
             foreach (var bucket in buckets)
             {
                 await CopyRangeAsync(RowKeys.OfBucket(kind, bucket), RowKeys.OfBucket(kind, bucket + 1), buckets: null, cancellationToken);
@@ -115,7 +115,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
         }
     }
 
-    /// <summary>Reads again what commits say to have changed; the answer is how many rows that were.</summary>
+    /// <summary>Rereads the keys in new change log rows and returns their count.</summary>
     private async ValueTask<int> CatchUpAsync(CancellationToken cancellationToken)
     {
         var changed = new HashSet<RowKey>();
@@ -155,7 +155,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
         }
     }
 
-    /// <summary>Lets the servers go on without notes, and removes those that are there.</summary>
+    /// <summary>Unregisters the copier and deletes the change log.</summary>
     private async ValueTask EndAsync(CancellationToken cancellationToken)
     {
         await ChangeHeadAsync(
@@ -180,25 +180,25 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
         }
         catch (IOException)
         {
-            // The servers forget an entry that nobody refreshes.
+            // The registration expires if it is not renewed.
         }
     }
 
     private Func<SharedHead, SharedHead> Own(Func<SharedHead, SharedHead> change) => head => head.Copier?.Id == id
         ? change(head)
         : throw new MetadataUnavailableException(
-            "The copy of the metadata was given up by the other servers: do all have this release, and clocks that agree?", outcomeUnknown: false);
+            "Another server canceled the metadata copy. Check that all servers run the same release and that their clocks are synchronized.", outcomeUnknown: false);
 
-    /// <summary>Commits a change of the head, however many others commit meanwhile.</summary>
+    /// <summary>Updates the head, retrying on conflicts.</summary>
     private async ValueTask<(SharedHead Head, long Version)> ChangeHeadAsync(
         Func<SharedHead, SharedHead> change, IReadOnlyCollection<KeyValuePair<RowKey, RowChange>> rows, CancellationToken cancellationToken)
     {
         while (true)
         {
             var row = await retries.ReadAsync(store.ReadHeadAsync, cancellationToken)
-                ?? throw new MetadataUnavailableException("The shared metadata is gone.", outcomeUnknown: false);
+                ?? throw new MetadataUnavailableException("The shared metadata store no longer exists in the database.", outcomeUnknown: false);
             var next = change(SharedHead.Decode(row.Value.Span));
-            // After a lost answer the same is done again, which changes nothing.
+            // The change is idempotent, so it is safe to retry after a lost response.
             if (await retries.ReadAsync(token => store.TryCommitAsync(new RowCommit(row.Version, next.Encode(_writer), rows), token), cancellationToken) is { } version)
             {
                 return (next, version);

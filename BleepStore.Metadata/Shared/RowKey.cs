@@ -2,16 +2,16 @@
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>The key of a row in a shared database: bytes, which sort as such.</summary>
-/// <param name="bytes">The bytes, which nobody changes any more.</param>
+/// <summary>A binary row key that sorts lexicographically.</summary>
+/// <param name="bytes">The key bytes. The caller must not modify them afterward.</param>
 internal readonly struct RowKey(byte[] bytes) : IEquatable<RowKey>, IComparable<RowKey>
 {
     public byte[] Bytes { get; } = bytes;
 
-    /// <summary>The first key that is greater than this one.</summary>
+    /// <summary>Returns the immediate successor of this key.</summary>
     public RowKey Next() => With(0);
 
-    /// <summary>A key past every one that begins with this: within texts no byte is as great.</summary>
+    /// <summary>Returns an upper bound for all keys with this prefix. The byte 0xFF never occurs in UTF-8.</summary>
     public RowKey PastAll() => With(byte.MaxValue);
 
     /// <inheritdoc/>

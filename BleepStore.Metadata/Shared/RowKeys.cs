@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>What a row is: the first byte of its key. The numbers reach the databases.</summary>
+/// <summary>The row type, stored as the first byte of the key. The numeric values are persisted.</summary>
 internal enum RowKind : byte
 {
     Bucket = 0x10,
@@ -13,11 +13,11 @@ internal enum RowKind : byte
     Object = 0x20,
     Version = 0x21,
 
-    /// <summary>The order of a version whose id does not say it.</summary>
+    /// <summary>Maps a version id that does not encode its order to that order.</summary>
     VersionOrder = 0x22,
     Upload = 0x23,
 
-    /// <summary>Names an open upload by the time it began.</summary>
+    /// <summary>Indexes open uploads by start time.</summary>
     UploadByStart = 0x24,
     Part = 0x25,
     ManifestChunk = 0x26,
@@ -39,13 +39,13 @@ internal enum RowKind : byte
     Server = 0x46,
     Property = 0x47,
 
-    /// <summary>The keys that a commit changed while somebody copies all rows.</summary>
+    /// <summary>The log of changed keys, written while a <see cref="RowCopier"/> is active.</summary>
     Copied = 0x50,
 }
 
 /// <summary>
-/// The keys of all rows. Numbers are eight bytes, greatest first; a text that something follows has its zero bytes written as 0 255 and ends in 0 1, so that
-/// rows sort by text first.
+/// Builds order-preserving row keys. Numbers are 8 bytes, big-endian. A string that is not the last component escapes 0x00 as 0x00 0xFF and ends with
+/// 0x00 0x01, so that rows sort by that string first.
 /// </summary>
 internal static class RowKeys
 {
@@ -93,7 +93,7 @@ internal static class RowKeys
 
     public static RowKey InlineBody(UInt128 blobId) => Begin(RowKind.InlineBody).Id(blobId).Build();
 
-    /// <summary>A row that has a place among those of all commands.</summary>
+    /// <summary>Builds the key of a row ordered by command sequence and ordinal.</summary>
     public static RowKey Place(RowKind kind, long sequence, int ordinal) => Begin(kind).Number(sequence).Number(ordinal).Build();
 
     public static RowKey Account(string id) => Begin(RowKind.Account).Last(id).Build();
@@ -101,9 +101,7 @@ internal static class RowKeys
     public static RowKey Credential(string accessKey) => Begin(RowKind.Credential).Last(accessKey).Build();
 
     /// <summary>A user, group, role or policy of an account.</summary>
-    /// <param name="accountId">The account.</param>
-    /// <param name="kind">What it is.</param>
-    /// <param name="name">What <see cref="IdentityRecord.KeyOf"/> makes of its name; empty before all of the kind.</param>
+    /// <param name="name">The name normalized by <see cref="IdentityRecord.KeyOf"/>, or empty for the start of the range.</param>
     public static RowKey Identity(string accountId, IdentityKind kind, string name)
         => Begin(RowKind.Identity).Text(accountId).Number((int)kind).Last(name).Build();
 
@@ -118,20 +116,20 @@ internal static class RowKeys
 
     public static RowKey Server(uint boot) => Begin(RowKind.Server).Number(boot).Build();
 
-    /// <summary>What the keys of all rows of a bucket begin with, or those of its keys with a prefix.</summary>
+    /// <summary>Builds the row key prefix for a bucket and an optional object key prefix.</summary>
     public static RowKey OfBucket(RowKind kind, long bucketId, string prefix = "")
         => kind == RowKind.Object ? Begin(kind).Number(bucketId).Last(prefix).Build() : Begin(kind).Number(bucketId).Escaped(prefix).Build();
 
-    /// <summary>What the keys of all versions or uploads of one key begin with.</summary>
+    /// <summary>Builds the row key prefix for all versions or uploads of one object key.</summary>
     public static RowKey OfKey(RowKind kind, long bucketId, string key) => Begin(kind).Number(bucketId).Text(key).Build();
 
-    /// <summary>The number at a place behind the kind.</summary>
+    /// <summary>Reads the numeric component at the given index after the kind byte.</summary>
     public static long NumberOf(RowKey key, int index = 0) => BinaryPrimitives.ReadInt64BigEndian(key.Bytes.AsSpan(1 + (index * NumberBytes)));
 
     /// <summary>The id that follows the kind.</summary>
     public static UInt128 IdOf(RowKey key) => BinaryPrimitives.ReadUInt128BigEndian(key.Bytes.AsSpan(1));
 
-    /// <summary>The key of an object, version or upload below a bucket.</summary>
+    /// <summary>Extracts the object key from an object, version or upload row key.</summary>
     public static string KeyOf(RowKey key)
     {
         var bytes = key.Bytes.AsSpan(1 + NumberBytes);
@@ -203,17 +201,17 @@ internal static class RowKeys
             return this;
         }
 
-        /// <summary>A text that ends the key.</summary>
+        /// <summary>Appends the final string component, without escaping.</summary>
         public Builder Last(string text)
         {
             Encoding.UTF8.GetBytes(text, buffer);
             return this;
         }
 
-        /// <summary>A text that something may follow.</summary>
+        /// <summary>Appends an escaped, terminated string.</summary>
         public Builder Text(string text) => Escaped(text).Bytes([0, 1]);
 
-        /// <summary>The beginning of such a text.</summary>
+        /// <summary>Appends an escaped string without its terminator, for prefix scans.</summary>
         public Builder Escaped(string text)
         {
             if (!text.Contains('\0', StringComparison.Ordinal))

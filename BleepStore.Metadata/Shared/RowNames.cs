@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Collects the keys of the rows that commands name.</summary>
+/// <summary>Collects the row keys to prefetch for a batch of commands.</summary>
 internal sealed class RowNames : IRowNames
 {
     private readonly HashSet<RowKey> _keys = [];

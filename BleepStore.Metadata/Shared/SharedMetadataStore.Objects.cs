@@ -82,7 +82,7 @@ internal sealed partial class SharedMetadataStore
                 return newest.FirstOrDefault();
             }
 
-            // Without a current object the newest is a delete marker: it became one between the two requests.
+            // Without a current object, the newest version must be a delete marker. The key changed between the two reads, so retry.
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed partial class SharedMetadataStore
     /// <inheritdoc/>
     public async ValueTask<VersionPage> ListVersionsAsync(long bucketId, VersionListQuery query, CancellationToken cancellationToken)
     {
-        // Versions move between two kinds of rows: both are read as they were at one moment, where the database can do so.
+        // Versions move between object rows and version rows, so read both from one snapshot if the database supports it.
         var snapshot = _store.HasSnapshots && ReferenceEquals(Current.Rows, _store) ? await _retries.ReadAsync(_store.OpenSnapshotAsync, cancellationToken) : null;
         try
         {
@@ -121,7 +121,7 @@ internal sealed partial class SharedMetadataStore
 
     private static int Expected(int limit) => limit == int.MaxValue ? limit : limit + 1;
 
-    /// <summary>Runs a listing, few at once, on a thread that may wait.</summary>
+    /// <summary>Runs a blocking listing on a dedicated thread, subject to a concurrency limit.</summary>
     private async ValueTask<T> WalkAsync<T>(IRowReader rows, Func<IRowReader, T> walk, CancellationToken cancellationToken)
     {
         await _listings.WaitAsync(cancellationToken);
@@ -135,7 +135,7 @@ internal sealed partial class SharedMetadataStore
         }
     }
 
-    // A version moves between two rows when others come and go, and a request sees each row at a moment of its own: who is found in neither is looked for once more.
+    // A version can move between the object row and a version row while the two are read, so retry once if it is in neither.
 
     private async ValueTask<(ObjectRecord? Version, ReadOnlyMemory<byte>? Companion)> FindVersionRowAsync(
         long bucketId, string key, string versionId, CancellationToken cancellationToken)

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>The bytes of records that only shared engines keep as bytes.</summary>
+/// <summary>Binary encodings used only by the shared engine.</summary>
 internal static class SharedRecords
 {
     private const int TimeBytes = sizeof(long);
@@ -91,7 +91,7 @@ internal static class SharedRecords
         return new RememberedOperation(id, fingerprint, order, outcome);
     }
 
-    /// <summary>An open upload with the time of its last part in front.</summary>
+    /// <summary>Encodes an open upload, prefixed with its last activity time.</summary>
     public static byte[] Encode(RecordWriter writer, UploadRecord upload, DateTimeOffset lastActivity)
     {
         var record = UploadRecordEncoding.Encode(writer, upload);
@@ -104,7 +104,7 @@ internal static class SharedRecords
     public static (UploadRecord Upload, long LastActivity) DecodeUpload(ReadOnlySpan<byte> bytes)
         => (UploadRecordEncoding.Decode(bytes[TimeBytes..]), BinaryPrimitives.ReadInt64BigEndian(bytes));
 
-    /// <summary>Where an open upload lies.</summary>
+    /// <summary>Encodes a reference to an open upload.</summary>
     public static ReadOnlySpan<byte> EncodePlace(RecordWriter writer, UploadRecord upload)
     {
         writer.Begin();
@@ -114,7 +114,7 @@ internal static class SharedRecords
         return writer.Written;
     }
 
-    /// <summary>The row of the upload whose place these bytes are.</summary>
+    /// <summary>Decodes an upload reference into the upload's row key.</summary>
     public static RowKey DecodePlace(ReadOnlySpan<byte> bytes)
     {
         var (bucketId, key, uploadId) = (0L, "", "");
@@ -131,7 +131,7 @@ internal static class SharedRecords
         return RowKeys.Upload(bucketId, key, uploadId);
     }
 
-    /// <summary>A number alone.</summary>
+    /// <summary>Encodes a 64-bit big-endian integer.</summary>
     public static byte[] Encode(long number)
     {
         var bytes = new byte[sizeof(long)];

@@ -1,21 +1,21 @@
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Bounds of a shared store.</summary>
+/// <summary>Timeouts and limits for the shared metadata engine.</summary>
 internal sealed record SharedStoreOptions
 {
-    /// <summary>The id that a new store gets; null for one made by chance.</summary>
+    /// <summary>The id to assign to a new store, or null for a random id.</summary>
     public string? NewStoreId { get; init; }
 
     /// <summary>True to reject commands and to fail, rather than create a store, if the database is empty.</summary>
     public bool IsReadOnly { get; init; }
 
-    /// <summary>How long a request to the database is repeated before its caller is told.</summary>
+    /// <summary>How long to retry a database request before failing.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(8);
 
-    /// <summary>The same while the store is opened, where it may be that much has to start; null for no difference.</summary>
+    /// <summary>Overrides <see cref="Patience"/> while the store is opening, when the database may still be starting.</summary>
     public TimeSpan? OpeningPatience { get; init; }
 
-    /// <summary>How old buckets, accounts, keys and identities may be that another server changed.</summary>
+    /// <summary>The cache TTL for buckets, accounts, credentials and identities. Changes by other servers can take this long to appear.</summary>
     public TimeSpan KnownRowsAge { get; init; } = TimeSpan.FromSeconds(1);
 
     public int QueueLimit { get; init; } = 10_000;

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Snapshots;
 
-/// <summary>What a row of a snapshot holds. The numbers reach backups.</summary>
+/// <summary>The type of a snapshot row. The numeric values are persisted in backups.</summary>
 public enum SnapshotRowKind
 {
     Account = 1,
@@ -23,25 +23,24 @@ public enum SnapshotRowKind
     ManifestChunk = 10,
     CompletedUpload = 11,
 
-    /// <summary>The last row: from which numbers on the store may give new ones.</summary>
+    /// <summary>The final row, which holds the highest order and bucket id.</summary>
     Numbers = 12,
 }
 
-/// <summary>One record of a store, in the form that every engine can give and take back: see <see cref="SnapshotRows"/>.</summary>
-/// <param name="Kind">What it holds.</param>
-/// <param name="Record">The record, of the type that the kind says.</param>
+/// <summary>An engine-independent record for backup and restore. See <see cref="SnapshotRows"/>.</summary>
+/// <param name="Record">The record. Its type depends on the kind.</param>
 public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
 {
     /// <summary>The bucket of an object, a version, or a part; 0 for all others.</summary>
     public long BucketId { get; init; }
 
-    /// <summary>The key of the object or open upload that a part is of; empty for all others.</summary>
+    /// <summary>For a part, the key of its object or upload; otherwise empty.</summary>
     public string Key { get; init; } = "";
 
     /// <summary>The bytes of the record's inline segment, where it has one.</summary>
     public ReadOnlyMemory<byte> InlineBody { get; init; }
 
-    /// <summary>Where the bytes are that the record names.</summary>
+    /// <summary>The data segments that the record references.</summary>
     public ImmutableArray<Segment> Segments => Record switch
     {
         ObjectRecord version => version.Segments,
@@ -50,7 +49,7 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
     };
 }
 
-/// <summary>The numbers that a store has given and must not give again.</summary>
+/// <summary>High-water marks that prevent a restored store from reusing orders and bucket ids.</summary>
 /// <param name="LastOrder">Largest order of a version.</param>
 /// <param name="LastBucketId">Largest bucket id.</param>
 public sealed record SnapshotNumbers(long LastOrder, long LastBucketId);

@@ -3,13 +3,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Snapshots;
 
-/// <summary>The bytes of a <see cref="SnapshotRow"/>: its record as engines keep it, and what stands beside it. Not thread safe.</summary>
+/// <summary>Binary encoding for <see cref="SnapshotRow"/>. Not thread-safe.</summary>
 public sealed class SnapshotRowEncoding
 {
     private readonly RecordWriter _record = new();
     private readonly RecordWriter _row = new();
 
-    /// <summary>Encodes a row; the bytes are valid until the next one.</summary>
+    /// <summary>Encodes a row. The result is valid until the next call.</summary>
     public ReadOnlySpan<byte> Encode(SnapshotRow row)
     {
         var record = EncodeRecord(row.Record);
@@ -23,7 +23,7 @@ public sealed class SnapshotRowEncoding
     }
 
     /// <summary>Decodes a row.</summary>
-    /// <exception cref="MetadataFormatException">The bytes are damaged, or of a newer release.</exception>
+    /// <exception cref="MetadataFormatException">The data is corrupt or from a newer release.</exception>
     public static SnapshotRow Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = RecordReader.Open(bytes);
@@ -68,7 +68,7 @@ public sealed class SnapshotRowEncoding
                 _record.Number(1, numbers.LastOrder);
                 _record.Number(2, numbers.LastBucketId);
                 return _record.Written;
-            default: throw new ArgumentException($"There is no row for {record.GetType().Name}.", nameof(record));
+            default: throw new ArgumentException($"Unsupported snapshot record type: {record.GetType().Name}.", nameof(record));
         }
     }
 
@@ -85,7 +85,7 @@ public sealed class SnapshotRowEncoding
         SnapshotRowKind.ManifestChunk => ManifestChunkEncoding.Decode(record),
         SnapshotRowKind.CompletedUpload => CompletedUploadRecordEncoding.Decode(record),
         SnapshotRowKind.Numbers => DecodeNumbers(record),
-        _ => throw new MetadataFormatException($"The snapshot has rows of kind {(int)kind}, which a newer release wrote."),
+        _ => throw new MetadataFormatException($"The snapshot contains row kind {(int)kind} from a newer release."),
     };
 
     private static StoreKeyRecord DecodeStoreKey(ReadOnlySpan<byte> record)
