@@ -41,7 +41,7 @@ internal static class MetadataPlace
             MetadataEngine.Memory => new MemoryMetadataStore(),
             _ => await SharedMetadataStore.OpenAsync(
                 await (options.Etcd.Cluster is null ? WhenStarted : WhenClusterIsThere).ReadAsync(token => OpenRowsAsync(options, environment, node, token), cancellationToken),
-                new SharedStoreOptions { NewStoreId = newStoreId, OpeningPatience = options.Etcd.Cluster is null ? null : UntilClusterIsThere },
+                new SharedStoreOptions { NewStoreId = newStoreId, IsReadOnly = isReadOnly, OpeningPatience = options.Etcd.Cluster is null ? null : UntilClusterIsThere },
                 environment.CrashPoints.Hit,
                 ProcessFatalErrors.Instance.End,
                 cancellationToken),
