@@ -2,7 +2,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>How a request claims to be signed. Any trace of a mechanism chooses it: half a signature is never taken for none.</summary>
+/// <summary>How a request is signed. Any signature parameter selects a mechanism, so a partially signed request is never treated as anonymous.</summary>
 internal enum AuthMechanism
 {
     None,
@@ -12,14 +12,14 @@ internal enum AuthMechanism
     V2Query,
 }
 
-/// <summary>Tells the mechanisms apart and refuses what claims several, or one that is not offered.</summary>
+/// <summary>Detects a request's authentication mechanism.</summary>
 internal static class AuthMechanisms
 {
     private const string OnlyOne = "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, "
         + "Signature query string parameter or the Authorization header should be specified";
 
-    /// <summary>The one mechanism that the request uses.</summary>
-    /// <exception cref="S3Exception">InvalidArgument or InvalidRequest: several mechanisms, or one that is not accepted here.</exception>
+    /// <summary>Returns the mechanism that the request uses.</summary>
+    /// <exception cref="S3Exception">InvalidArgument or InvalidRequest: the request uses multiple mechanisms or an unsupported one.</exception>
     public static AuthMechanism Of(IncomingRequest request, SignatureV2Mode signatureV2)
     {
         var query = OfQuery(request.Query);
@@ -33,11 +33,10 @@ internal static class AuthMechanisms
             throw new S3Exception(S3Errors.Argument("Authorization", authorization.ToString(), OnlyOne));
         }
 
-        // Who sends the header without a word in it is nobody, and meant to be somebody.
+        // An empty Authorization header is a failed authentication attempt, not an anonymous request.
         return authorization.ToString() is { Length: > 0 } text ? OfHeader(text, signatureV2) : throw new S3Exception(S3Errors.AccessDenied);
     }
 
-    /// <summary>The answer to a mechanism that is not accepted here.</summary>
     public static S3Exception NotSupported() => new(S3Errors.InvalidRequest.Because(
         "The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256."));
 

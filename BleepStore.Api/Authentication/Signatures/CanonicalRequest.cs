@@ -13,11 +13,9 @@ internal static class CanonicalRequest
     private static readonly SearchValues<char> UnreservedOrSlash
         = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~/");
 
-    /// <summary>The canonical request in a writer that the caller disposes.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="claim">What it claims.</param>
-    /// <param name="payloadHash">The hash of its body, or the word in its place.</param>
-    /// <param name="host">The host as the client may have signed it; null for that of the request.</param>
+    /// <summary>Builds the canonical request. The caller must dispose the returned writer.</summary>
+    /// <param name="payloadHash">The body hash, or a placeholder such as UNSIGNED-PAYLOAD.</param>
+    /// <param name="host">An alternate host that the client may have signed, or null to use the request's host.</param>
     public static Utf8Writer Write(IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, string? host = null)
     {
         var writer = new Utf8Writer(1024);
@@ -43,7 +41,8 @@ internal static class CanonicalRequest
         return writer;
     }
 
-    // S3 decodes the path once and encodes it anew; unlike other services it keeps dot segments and empty ones, which name different keys.
+    // S3 decodes the path once and re-encodes it. Unlike other services, it preserves dot segments and empty segments because they are part of the
+    // key.
     private static void WritePath(ref Utf8Writer writer, string rawPath)
     {
         if (rawPath.Length == 0)
@@ -102,7 +101,7 @@ internal static class CanonicalRequest
             }
         }
 
-        // The order is that of the encoded text, in which a percent sign comes before every letter.
+        // Encode before sorting, because SigV4 sorts by the encoded text.
         for (var i = 0; i < count; i++)
         {
             sorted[i] = Encode(sorted[i]);
@@ -160,7 +159,7 @@ internal static class CanonicalRequest
         }
     }
 
-    // Trimmed, and each run of blanks inside becomes one space.
+    // Trims the value and collapses each run of whitespace to one space.
     private static void WriteFolded(ref Utf8Writer writer, ReadOnlySpan<char> value)
     {
         value = value.Trim(" \t");

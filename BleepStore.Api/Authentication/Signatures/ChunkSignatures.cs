@@ -5,7 +5,7 @@ using BleepStore.Api.Wire.Bodies;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// The chain of chunk signatures of one streamed body: each is computed over the one before it, starting with the request's own. See
+/// Verifies the chunk signatures of a streaming upload. Each signature covers the previous one, starting with the request signature. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming.html and …/sigv4-streaming-trailers.html
 /// </summary>
 internal sealed class ChunkSignatures(ReadOnlyMemory<byte> signingKey, string amzDate, string scope, string seedSignature) : IChunkVerifier

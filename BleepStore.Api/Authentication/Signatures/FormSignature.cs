@@ -2,12 +2,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>
-/// The fields of a browser's form upload that sign its policy. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-post-example.html
-/// </summary>
+/// <summary>The signature fields of a form upload. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-post-example.html</summary>
 internal sealed record FormSignature
 {
-    /// <summary>Field <c>policy</c>: Base64, as sent; this text is what is signed.</summary>
+    /// <summary>The Base64 <c>policy</c> field, which is the string to sign.</summary>
     public string? Policy { get; init; }
 
     /// <summary>Field <c>x-amz-algorithm</c>.</summary>
@@ -28,14 +26,16 @@ internal sealed record FormSignature
     /// <summary>Field <c>x-amz-security-token</c>.</summary>
     public string? SecurityToken { get; init; }
 
-    /// <summary>True for the fields of Signature Version 4.</summary>
+    /// <summary>Whether any SigV4 field is present.</summary>
     public bool IsV4 => Algorithm is not null || Credential is not null || Date is not null;
 
-    /// <summary>True when any field of a signature is there.</summary>
+    /// <summary>Whether any signature field is present.</summary>
     public bool IsSigned => IsV4 || Policy is not null || AccessKey is not null || Signature is not null;
 
-    /// <summary>This form, when its signature is complete or entirely absent.</summary>
-    /// <exception cref="S3Exception">AccessDenied for a policy that nobody signed, InvalidArgument, InvalidRequest, or InvalidToken for a token without a signature.</exception>
+    /// <summary>Verifies that the signature fields are either complete or all absent.</summary>
+    /// <exception cref="S3Exception">
+    /// AccessDenied for an unsigned policy, InvalidToken for a token without a signature, InvalidArgument or InvalidRequest.
+    /// </exception>
     public FormSignature Checked(SignatureV2Mode signatureV2)
     {
         if (!IsSigned)
@@ -74,8 +74,8 @@ internal sealed record FormSignature
         return this;
     }
 
-    /// <summary>Whose key signed, and for which day.</summary>
-    /// <exception cref="S3Exception">The credential or the date is malformed, or they name different days.</exception>
+    /// <summary>Parses and validates the credential scope.</summary>
+    /// <exception cref="S3Exception">The credential or date is malformed, or their dates differ.</exception>
     public CredentialScope Scope(string region)
     {
         var scope = CredentialScope.Parse(Credential.AsMemory(), region, ClaimPlace.Form);

@@ -5,37 +5,35 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// The headers that travel in the query of a presigned link, where clients put what they signed so that who has the link need not send it. They count
-/// like headers that were sent: for the signature, the router, policies and operations alike.
+/// Promotes query parameters of a presigned URL to headers. SDKs move signed headers into the query so that the URL's user need not send them.
+/// Signatures, routing, policies and handlers then treat them as ordinary headers.
 /// </summary>
 internal static class LinkHeaders
 {
-    // Beside x-amz-*, the names that an operation reads; whatever else the signature covers may stand there, too.
+    // Standard headers that are promoted, in addition to x-amz-* and any header listed as signed.
     private static readonly FrozenSet<string> Readable = FrozenSet.ToFrozenSet(
     [
         "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-MD5", "Content-Type", "Expires", "If-Match",
         "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since", "Range",
     ], StringComparer.OrdinalIgnoreCase);
 
-    // SDKs put a checksum of no bytes into links that are made before there is a body: S3 takes notice of one only where it is signed as a header.
+    // SDKs add the checksum of an empty body when presigning, so S3 honors a checksum only if it is a signed header.
     private static readonly FrozenSet<string> OnlySigned = FrozenSet.ToFrozenSet(
         [.. ChecksumAlgorithms.HeaderNames, "x-amz-sdk-checksum-algorithm"], StringComparer.OrdinalIgnoreCase);
 
-    // What signs, and what only the connection itself can say.
+    // Signature parameters and connection-level headers are never promoted.
     private static readonly FrozenSet<string> Never = FrozenSet.ToFrozenSet(
     [
         "X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "X-Amz-Signature", "X-Amz-Security-Token",
         "Authorization", "Connection", "Content-Length", "Host", "Origin", "Transfer-Encoding",
     ], StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>True for a parameter that is a header where a link is presigned.</summary>
+    /// <summary>Returns true if the parameter represents a header in a presigned URL.</summary>
     public static bool IsHeader(string parameter)
         => !Never.Contains(parameter) && (Readable.Contains(parameter) || IsAmz(parameter));
 
-    /// <summary>The request's headers with those of its link; the very same where there are none.</summary>
-    /// <param name="sent">The headers that were sent.</param>
-    /// <param name="query">The query, which makes a request a presigned one.</param>
-    /// <param name="ofLink">Names of those that the query gave.</param>
+    /// <summary>Merges promoted parameters with the request headers. Returns the original dictionary if there are none.</summary>
+    /// <param name="ofLink">The names of the promoted parameters.</param>
     public static IHeaderDictionary Add(IHeaderDictionary sent, S3Query query, out IReadOnlySet<string> ofLink)
     {
         ofLink = FrozenSet<string>.Empty;
@@ -49,8 +47,8 @@ internal static class LinkHeaders
         HashSet<string>? added = null;
         foreach (var parameter in query.Parameters)
         {
-            // What was sent and signed counts; what was sent unsigned does not change what the link's signature covers. An x-amz-* header that was sent
-            // unsigned is refused, and so must stay to be seen.
+            // A signed header takes precedence over the query, but an unsigned one must not override a signed parameter. Unsigned x-amz-* headers are
+            // kept so that verification can reject them.
             var isSigned = IsListed(signed, parameter.Name);
             if (!(isSigned ? !Never.Contains(parameter.Name) : IsHeader(parameter.Name) && !OnlySigned.Contains(parameter.Name))
                 || (signed is null && parameter.Name == "Expires")
@@ -59,7 +57,7 @@ internal static class LinkHeaders
                 continue;
             }
 
-            // Of a name given twice the first counts, as for the signature.
+            // The first of any duplicate parameters wins, as in signature verification.
             added ??= new HashSet<string>(StringComparer.OrdinalIgnoreCase);
             if (added.Add(parameter.Name))
             {

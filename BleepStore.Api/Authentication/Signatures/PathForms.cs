@@ -5,9 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// The ways in which clients write one and the same path. RFC 3986 lets most characters stand as they are or as <c>%XX</c>, in upper or lower case;
-/// Signature Version 2 signs the path as its client wrote it, and a proxy on the way may have written it anew. Each form means the same key, for
-/// what would mean another one (<c>%</c>, <c>?</c>, <c>#</c>) is always escaped.
+/// Generates equivalent percent-encodings of a path (RFC 3986). SigV2 signs the path as the client encoded it, but a proxy may re-encode it. All
+/// variants identify the same key because <c>%</c>, <c>?</c> and <c>#</c> are always escaped.
 /// </summary>
 internal static class PathForms
 {
@@ -15,22 +14,22 @@ internal static class PathForms
 
     private static readonly SearchValues<char> AlwaysPlain = SearchValues.Create(LettersAndDigits);
 
-    // What else stays as it is; the most usual first.
+    // Additional characters that each family of clients leaves unescaped, most common first.
     private static readonly SearchValues<char>[] Plain =
     [
         .. new[]
         {
             "~", // RFC 3986's unreserved characters: boto3, the AWS SDKs
             "", // boto and other older Python
-            "~!'()*", // encodeURIComponent of JavaScript, older .NET and Perl
-            "*", // URLEncoder of Java, forms of browsers
-            "!()*", // UrlEncode of .NET
+            "~!'()*", // JavaScript encodeURIComponent, older .NET and Perl
+            "*", // Java URLEncoder, browser forms
+            "!()*", // .NET UrlEncode
             "~$&+,:;=@", // Go
-            "~!$&'()*+,:;=@", // encodeURI of JavaScript, and whoever escapes no more than must be
+            "~!$&'()*+,:;=@", // JavaScript encodeURI and other minimal encoders
         }.Select(plain => SearchValues.Create(LettersAndDigits + plain)),
     ];
 
-    /// <summary>All forms of a path but the one it came in; none for most paths, which can be written in one way only.</summary>
+    /// <summary>Returns the other encodings of a path. Most paths have none.</summary>
     public static IEnumerable<string> Of(string rawPath)
     {
         if (!rawPath.AsSpan().ContainsAnyExcept(AlwaysPlain))

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>What a request says about its body in <c>x-amz-content-sha256</c>, and whether it may say so.</summary>
+/// <summary>Parses and validates <c>x-amz-content-sha256</c>.</summary>
 internal readonly record struct PayloadDeclaration
 {
     public const string HeaderName = "x-amz-content-sha256";
@@ -17,7 +17,7 @@ internal readonly record struct PayloadDeclaration
     private static readonly PayloadMode Unsigned = new PayloadMode.Unsigned();
     private static readonly PayloadMode UnsignedTrailer = new PayloadMode.StreamingUnsignedTrailer();
 
-    // A PUT of one of these is no upload, though it names a key.
+    // A PUT to one of these subresources is not an object upload.
     private static readonly FrozenSet<string> ObjectSubresources = FrozenSet.ToFrozenSet(
     [
         "acl", "annotation", "attributes", "encryption", "legal-hold", "renameObject", "restore", "retention", "select", "tagging",
@@ -27,31 +27,34 @@ internal readonly record struct PayloadDeclaration
     /// <summary>The last line of the canonical request, as sent.</summary>
     public required string Text { get; init; }
 
-    /// <summary>True for the header that declares the payload, since the signature covers its value anyway; chunks are announced by a signed one alone.</summary>
+    /// <summary>
+    /// Returns true for <c>x-amz-content-sha256</c>, whose value is already in the canonical request. Streaming values must still be listed as
+    /// signed.
+    /// </summary>
     public static bool NeedsNoSignature(KeyValuePair<string, StringValues> header)
         => header.Key.Equals(HeaderName, StringComparison.OrdinalIgnoreCase)
             && header.Value.ToString() is not (StreamingSigned or StreamingSignedTrailer or StreamingUnsignedTrailer);
 
-    /// <summary>The declaration of a request signed in its header, which must make one.</summary>
-    /// <exception cref="S3Exception">InvalidArgument when it is no known form, InvalidRequest when missing or out of place.</exception>
+    /// <summary>Reads the value for a SigV4 header-signed request, where it is required.</summary>
+    /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is missing or not allowed.</exception>
     public static PayloadDeclaration OfSignedHeader(IncomingRequest request)
         => Checked(request, Find(request, isPresigned: false)
             ?? throw new S3Exception(S3Errors.InvalidRequest.Because("Missing required header for this request: x-amz-content-sha256")));
 
-    /// <summary>The declaration of a presigned URL: UNSIGNED-PAYLOAD where it makes none.</summary>
-    /// <exception cref="S3Exception">InvalidArgument when it is no known form, InvalidRequest when out of place.</exception>
+    /// <summary>Reads the value for a presigned URL. Defaults to UNSIGNED-PAYLOAD.</summary>
+    /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is not allowed.</exception>
     public static PayloadDeclaration OfPresigned(IncomingRequest request)
         => WithoutSignedChunks(Checked(request, Find(request, isPresigned: true) ?? UnsignedPayload));
 
-    /// <summary>The declaration where Version 4 signs nothing: anonymous requests and Version 2.</summary>
-    /// <exception cref="S3Exception">InvalidArgument when it is no known form, InvalidRequest when out of place.</exception>
+    /// <summary>Reads the value for an anonymous or SigV2 request.</summary>
+    /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is not allowed.</exception>
     public static PayloadDeclaration OfOther(IncomingRequest request, bool isPresigned)
         => WithoutSignedChunks(Checked(request, Find(request, isPresigned) ?? UnsignedPayload));
 
-    /// <summary>True when every chunk carries a signature that continues the request's own.</summary>
+    /// <summary>Whether each chunk has a signature chained from the request signature.</summary>
     public bool HasSignedChunks => Text is StreamingSigned or StreamingSignedTrailer;
 
-    /// <summary>The mode of a body whose chunks, if it has any, are not signed.</summary>
+    /// <summary>Returns the payload mode for a body without signed chunks.</summary>
     public PayloadMode ToMode() => Text switch
     {
         UnsignedPayload => Unsigned,
@@ -60,7 +63,7 @@ internal readonly record struct PayloadDeclaration
         _ => new PayloadMode.SignedHash(Convert.FromHexString(Text)),
     };
 
-    /// <summary>The mode of a body after the request's own signature was checked.</summary>
+    /// <summary>Returns the payload mode. Call only after verifying the request signature.</summary>
     public PayloadMode ToMode(in SignatureV4Claim claim, ReadOnlyMemory<byte> signingKey) => HasSignedChunks
         ? new PayloadMode.StreamingSigned(
             new ChunkSignatures(signingKey, claim.AmzDate.ToString(), claim.Credential.Scope.ToString(), claim.Signature.ToString()),
@@ -87,7 +90,7 @@ internal readonly record struct PayloadDeclaration
                 continue;
             }
 
-            // Said twice is fine as long as nothing can be played off against the other.
+            // Duplicates are allowed only if they have the same value.
             if (found is not null && !string.Equals(found, parameter.Value, StringComparison.Ordinal))
             {
                 throw Invalid(parameter.Value);

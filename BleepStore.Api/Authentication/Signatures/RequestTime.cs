@@ -3,10 +3,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>The moment a request says it was signed at, in the forms that S3 accepts, and how far it may be from the server's.</summary>
+/// <summary>Parses request timestamps and checks clock skew.</summary>
 internal static class RequestTime
 {
-    /// <summary>How far the two clocks may differ, either way.</summary>
+    /// <summary>The maximum clock skew in either direction.</summary>
     public static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(15);
 
     private const string Basic = "yyyyMMdd'T'HHmmss'Z'";
@@ -17,11 +17,11 @@ internal static class RequestTime
         "dd-MMM-yy HH:mm:ss 'GMT'", "ddd MMM d HH:mm:ss yyyy", Basic,
     ];
 
-    /// <summary>Reads ISO 8601 basic format, <c>20130524T000000Z</c>, and nothing else.</summary>
+    /// <summary>Parses ISO 8601 basic format only, such as <c>20130524T000000Z</c>.</summary>
     public static bool TryParseBasic(ReadOnlySpan<char> text, out DateTimeOffset time) => DateTimeOffset.TryParseExact(
         text, Basic, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out time);
 
-    /// <summary>Reads the date forms of HTTP, RFC 822 offsets, and ISO 8601 basic format; a time before 1970 is none.</summary>
+    /// <summary>Parses HTTP dates, RFC 822 offsets and ISO 8601 basic format. Rejects times before 1970.</summary>
     public static bool TryParseHttp(ReadOnlySpan<char> text, out DateTimeOffset time)
     {
         const DateTimeStyles styles = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal | DateTimeStyles.AllowInnerWhite;
@@ -31,10 +31,10 @@ internal static class RequestTime
 
     public static string ToBasic(DateTimeOffset time) => time.ToString(Basic, CultureInfo.InvariantCulture);
 
-    /// <summary>ISO 8601 as error details show it: <c>2013-05-24T00:00:00Z</c>.</summary>
+    /// <summary>Formats a time for error details, such as <c>2013-05-24T00:00:00Z</c>.</summary>
     public static string ToExtended(DateTimeOffset time) => time.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
-    /// <summary>Refuses a request that was signed too long ago, or too far in the future.</summary>
+    /// <summary>Throws if the request time differs from the server time by more than <see cref="MaxSkew"/>.</summary>
     /// <exception cref="S3Exception">RequestTimeTooSkewed.</exception>
     public static void CheckSkew(DateTimeOffset time, ReadOnlySpan<char> asSent, DateTimeOffset now)
     {
@@ -47,7 +47,7 @@ internal static class RequestTime
         }
     }
 
-    /// <summary>The error of a presigned URL whose time is over.</summary>
+    /// <summary>Creates the error for an expired presigned URL.</summary>
     public static S3Exception Expired(string? lifetimeSeconds, DateTimeOffset expires, DateTimeOffset now)
     {
         var error = S3Errors.AccessDenied.Because("Request has expired");

@@ -4,12 +4,12 @@ using BleepStore.Api.Server.RootKeys;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>Tells the operator in one sentence why the root key, or something wrapped by it, cannot be used.</summary>
+/// <summary>The root key, or data wrapped by it, cannot be used. The message is intended for the operator.</summary>
 internal sealed class RootKeyException(string message, Exception? innerException = null) : Exception(message, innerException);
 
 /// <summary>
-/// The 32 bytes that wrap every secret and data key at rest, with AES-256-GCM, and those that did before them, which still open what they wrapped.
-/// Their own bytes leave this object only for their files, see <see cref="RootKeyFile"/>. Safe for concurrent use.
+/// The AES-256-GCM key that wraps all secrets and data keys at rest, plus previous keys for unwrapping. Key material is exported only to
+/// <see cref="RootKeyFile"/>. Thread-safe.
 /// </summary>
 internal sealed class RootKey
 {
@@ -20,7 +20,7 @@ internal sealed class RootKey
     private const int TagSize = 16;
     private const int HeaderSize = 1 + IdSize;
 
-    // The first wraps; all of them unwrap.
+    // The first key is current. The others are used only for unwrapping.
     private volatile Material[] _keys;
 
     private RootKey(byte[] key)
@@ -28,19 +28,18 @@ internal sealed class RootKey
         _keys = [new Material(key, SHA256.HashData(key)[..IdSize])];
     }
 
-    /// <summary>Tells root keys apart without giving anything away: eight hex digits of the key's hash.</summary>
+    /// <summary>A non-secret fingerprint: the first eight hex digits of the key's SHA-256 hash.</summary>
     public string Id => Convert.ToHexStringLower(_keys[0].Id);
 
-    /// <summary>Ids of the keys that open what they wrapped and wrap no more.</summary>
+    /// <summary>The IDs of previous keys, which are used only for unwrapping.</summary>
     public IEnumerable<string> FormerIds => _keys.Skip(1).Select(key => Convert.ToHexStringLower(key.Id));
 
-    /// <summary>A fresh key from the system's random source.</summary>
+    /// <summary>Generates a cryptographically random key.</summary>
     public static RootKey Generate() => new(RandomNumberGenerator.GetBytes(SizeBytes));
 
-    /// <summary>Reads 64 hex digits, with nothing around them but white space.</summary>
-    /// <param name="text">The digits.</param>
-    /// <param name="source">Where they come from, for the message.</param>
-    /// <exception cref="RootKeyException">It is something else; the message does not repeat it.</exception>
+    /// <summary>Parses 64 hex digits, ignoring surrounding whitespace.</summary>
+    /// <param name="source">The origin of the key, for error messages.</param>
+    /// <exception cref="RootKeyException">The text is invalid. The message does not include it.</exception>
     public static RootKey Parse(string text, string source)
     {
         var digits = text.AsSpan().Trim();
@@ -48,27 +47,26 @@ internal sealed class RootKey
         if (digits.Length != 2 * SizeBytes || Convert.FromHexString(digits, key, out _, out _) != System.Buffers.OperationStatus.Done)
         {
             throw new RootKeyException(
-                $"The root key in {source} must be {2 * SizeBytes} hex digits; it has {digits.Length} characters or others among them.");
+                $"The root key in {source} must be {2 * SizeBytes} hex digits with no other characters (found {digits.Length} characters).");
         }
 
         return new RootKey(key);
     }
 
-    /// <summary>The form of the file and of the environment variable. A secret.</summary>
+    /// <summary>Returns the secret key material in the format of the key file and environment variable.</summary>
     public string ToHex() => Convert.ToHexStringLower(_keys[0].Key);
 
-    /// <summary>Wraps with another key from now on; the ones before still open what they wrapped.</summary>
+    /// <summary>Makes another key current and retains the previous keys for unwrapping.</summary>
     public void Succeed(RootKey next) => _keys = [next._keys[0], .. _keys.Where(key => !key.Id.SequenceEqual(next._keys[0].Id))];
 
-    /// <summary>Opens what another key wrapped as well, and goes on wrapping with this one.</summary>
+    /// <summary>Adds a previous key for unwrapping without changing the current key.</summary>
     public void Remember(RootKey former) => _keys = [.. _keys, .. former._keys.Where(key => !_keys.Any(known => known.Id.SequenceEqual(key.Id)))];
 
-    /// <summary>True when something is wrapped by the key that wraps now.</summary>
+    /// <summary>Returns true if the data was wrapped by the current key.</summary>
     public bool IsWrappedByIt(ReadOnlySpan<byte> wrapped) => wrapped.Length >= HeaderSize && wrapped[1..HeaderSize].SequenceEqual(_keys[0].Id);
 
-    /// <summary>Encrypts a secret so that only <see cref="Unwrap"/> with the same key and context reads it.</summary>
-    /// <param name="secret">What to keep secret.</param>
-    /// <param name="context">What it is for, e.g. <c>credential/AKID</c>: not stored, and needed again to unwrap.</param>
+    /// <summary>Encrypts a secret. <see cref="Unwrap"/> requires the same key and context.</summary>
+    /// <param name="context">Associated data such as <c>credential/AKID</c>. It is authenticated but not stored.</param>
     public byte[] Wrap(ReadOnlySpan<byte> secret, string context)
     {
         var (key, id) = _keys[0];
@@ -83,20 +81,20 @@ internal sealed class RootKey
         return wrapped;
     }
 
-    /// <summary>The secret that <see cref="Wrap"/> encrypted.</summary>
-    /// <exception cref="RootKeyException">Another root key wrapped it, it is damaged, or it belongs to another context.</exception>
+    /// <summary>Decrypts the output of <see cref="Wrap"/>.</summary>
+    /// <exception cref="RootKeyException">The key is unknown, the data is corrupt, or the context does not match.</exception>
     public byte[] Unwrap(ReadOnlySpan<byte> wrapped, string context)
     {
         if (wrapped.Length < HeaderSize + NonceSize + TagSize || wrapped[0] != Version)
         {
-            throw new RootKeyException($"What is stored for {context} was not wrapped by a root key of this version.");
+            throw new RootKeyException($"Cannot decrypt {context}: the data is truncated or has an unsupported format version.");
         }
 
         var key = FindKey(wrapped[1..HeaderSize]);
         if (key is null)
         {
             var other = Convert.ToHexStringLower(wrapped[1..HeaderSize]);
-            throw new RootKeyException($"What is stored for {context} was wrapped by root key {other}, but the root key in use is {Id}.");
+            throw new RootKeyException($"Cannot decrypt {context}: it was wrapped by root key {other}, but the root key in use is {Id}.");
         }
 
         var secret = new byte[wrapped.Length - HeaderSize - NonceSize - TagSize];
@@ -110,7 +108,7 @@ internal sealed class RootKey
         }
         catch (AuthenticationTagMismatchException e)
         {
-            throw new RootKeyException($"What is stored for {context} was changed since it was wrapped, or belongs to something else.", e);
+            throw new RootKeyException($"Cannot decrypt {context}: the data is corrupt or belongs to another record.", e);
         }
     }
 

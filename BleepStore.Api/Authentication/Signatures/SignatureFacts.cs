@@ -2,18 +2,18 @@ using System.Globalization;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>How a verified request was signed, as condition keys tell it: https://docs.aws.amazon.com/AmazonS3/latest/API/bucket-policy-s3-sigv4-conditions.html</summary>
+/// <summary>Values of the signature condition keys: https://docs.aws.amazon.com/AmazonS3/latest/API/bucket-policy-s3-sigv4-conditions.html</summary>
 internal static class SignatureFacts
 {
-    /// <summary>Where the signature stood; null for nobody's.</summary>
+    /// <summary>Returns <c>s3:authType</c>, or null for an anonymous request.</summary>
     public static string? AuthType(VerifiedRequest request)
         => !request.IsSigned ? null : request.Upload is not null ? "POST" : request.IsPresigned ? "REST-QUERY-STRING" : "REST-HEADER";
 
-    /// <summary><c>AWS</c> for version 2; null for nobody's.</summary>
+    /// <summary>Returns <c>s3:signatureversion</c> (<c>AWS</c> for SigV2), or null for an anonymous request.</summary>
     public static string? Version(VerifiedRequest request)
         => !request.IsSigned ? null : IsV4(request) ? SignatureV4.Algorithm : "AWS";
 
-    /// <summary>How long ago it was signed; null where the signature does not say when.</summary>
+    /// <summary>Returns the signature's age, or null if the signing time is unknown.</summary>
     public static TimeSpan? Age(VerifiedRequest request, DateTimeOffset now)
     {
         if (!request.IsSigned || request.Upload is not null)

@@ -7,19 +7,16 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>What a request claims with Signature Version 2.</summary>
-/// <param name="AccessKey">The key that is said to have signed.</param>
+/// <summary>The parsed, unverified fields of a SigV2 signature.</summary>
 /// <param name="Signature">The signature as sent: Base64 of an HMAC-SHA1.</param>
 /// <param name="DateLine">The fourth line of the string to sign: the expiry of a presigned URL, the Date header, or nothing.</param>
 /// <param name="IsPresigned">True when the claim came from the query string.</param>
 internal readonly record struct SignatureV2Claim(string AccessKey, string Signature, string DateLine, bool IsPresigned);
 
-/// <summary>
-/// Reads and checks the old Signature Version 2. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTAuthentication.html
-/// </summary>
+/// <summary>Parses and verifies legacy Signature Version 2. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTAuthentication.html</summary>
 internal static class SignatureV2
 {
-    // More than AWS's published list: a sub-resource that were not signed could be added to somebody's presigned URL.
+    // This extends AWS's published list, because an attacker could append an unsigned subresource to a presigned URL.
     private static readonly FrozenSet<string> SignedParameters = FrozenSet.ToFrozenSet(
     [
         "accelerate", "acl", "analytics", "attributes", "cors", "defaultObjectAcl", "delete", "encryption", "intelligent-tiering",
@@ -56,7 +53,7 @@ internal static class SignatureV2
     }
 
     /// <summary>Reads the three parameters of a presigned URL.</summary>
-    /// <exception cref="S3Exception">AccessDenied: a parameter is missing or given twice, or the time is over.</exception>
+    /// <exception cref="S3Exception">AccessDenied: a parameter is missing or duplicated, or the URL has expired.</exception>
     public static SignatureV2Claim ParseQuery(IncomingRequest request, DateTimeOffset now)
     {
         string? accessKey = null, signature = null, expires = null;
@@ -91,12 +88,12 @@ internal static class SignatureV2
             throw RequestTime.Expired(lifetimeSeconds: null, DateTimeOffset.FromUnixTimeSeconds(Math.Max(seconds, 0)), now);
         }
 
-        // Base64 has no spaces: a plus that came unescaped is one.
+        // Base64 has no spaces, so a space must be a plus sign that was not escaped.
         return new SignatureV2Claim(accessKey, signature.Replace(' ', '+'), expires, IsPresigned: true);
     }
 
-    /// <summary>Refuses the request unless that secret made its signature.</summary>
-    /// <exception cref="S3Exception">SignatureDoesNotMatch, with what was signed here, as AWS shows it.</exception>
+    /// <summary>Verifies the request signature with the given secret.</summary>
+    /// <exception cref="S3Exception">SignatureDoesNotMatch, including the server's string to sign.</exception>
     public static void Check(IncomingRequest request, in SignatureV2Claim claim, string secret)
     {
         using var toSign = WriteStringToSign(request, claim, request.RawPath);
@@ -117,7 +114,7 @@ internal static class SignatureV2
         throw new S3Exception(SignatureV4.Mismatch(claim.AccessKey, toSign.Written, claim.Signature));
     }
 
-    /// <summary>What the client may have signed instead of the path that came: it names the same bucket and key.</summary>
+    /// <summary>Returns equivalent paths that the client may have signed.</summary>
     private static IEnumerable<string> OtherPaths(IncomingRequest request)
     {
         // boto sends /bucket and signs /bucket/.
@@ -126,7 +123,7 @@ internal static class SignatureV2
             : PathForms.Of(request.RawPath);
     }
 
-    /// <summary>Compares in constant time the Base64 of HMAC-SHA1 with what was sent.</summary>
+    /// <summary>Computes the Base64 HMAC-SHA1 and compares it with the signature in constant time.</summary>
     public static bool Matches(string secret, ReadOnlySpan<byte> stringToSign, string signature)
     {
         Span<byte> hash = stackalloc byte[HMACSHA1.HashSizeInBytes];

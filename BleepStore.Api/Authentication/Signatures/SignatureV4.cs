@@ -4,14 +4,14 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>Checks a Signature Version 4 claim against the request it came with.</summary>
+/// <summary>Verifies AWS Signature Version 4.</summary>
 internal static class SignatureV4
 {
     public const string Algorithm = "AWS4-HMAC-SHA256";
     private const int HexLength = 64;
 
-    /// <summary>Refuses the request unless that key made its signature.</summary>
-    /// <exception cref="S3Exception">SignatureDoesNotMatch, with what was signed here, as AWS shows it.</exception>
+    /// <summary>Verifies the request signature with the given signing key.</summary>
+    /// <exception cref="S3Exception">SignatureDoesNotMatch, including the server's canonical request and string to sign.</exception>
     public static void Check(
         IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, ReadOnlySpan<byte> signingKey)
     {
@@ -27,7 +27,7 @@ internal static class SignatureV4
             .With("CanonicalRequestBytes", SpacedHex(canonical.Written)));
     }
 
-    // The same request as the client may have seen it: with the host before a proxy changed it, with the bytes of another encoding.
+    // Tries variants that the client may have signed: the host before proxying, and other header encodings.
     private static bool MatchesOtherForm(
         IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, ReadOnlySpan<byte> signingKey, ReadOnlySpan<byte> canonicalRequest)
     {
@@ -63,14 +63,14 @@ internal static class SignatureV4
         return false;
     }
 
-    /// <summary>The error that shows a client what to compare, without the lines that only Version 4 has.</summary>
+    /// <summary>Creates a SignatureDoesNotMatch error with the details common to SigV2 and SigV4.</summary>
     public static S3Error Mismatch(string accessKey, ReadOnlySpan<byte> stringToSign, string signature) => S3Errors.SignatureDoesNotMatch
         .With("AWSAccessKeyId", accessKey)
         .With("StringToSign", Encoding.UTF8.GetString(stringToSign))
         .With("SignatureProvided", signature)
         .With("StringToSignBytes", SpacedHex(stringToSign));
 
-    /// <summary>Compares in constant time the lower-case hex of HMAC-SHA256 with what was sent.</summary>
+    /// <summary>Computes the lowercase hex HMAC-SHA256 and compares it with the signature in constant time.</summary>
     public static bool Matches(ReadOnlySpan<byte> signingKey, ReadOnlySpan<byte> stringToSign, ReadOnlySpan<char> signature)
     {
         Span<byte> given = stackalloc byte[HexLength];

@@ -2,12 +2,12 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>What a request claims with its Signature Version 4, from header or query alike, before any of it is believed.</summary>
+/// <summary>The parsed, unverified fields of a SigV4 signature from a header or query string.</summary>
 internal readonly record struct SignatureV4Claim
 {
     public required CredentialScope Credential { get; init; }
 
-    /// <summary>Names of the signed headers, <c>;</c> between them, as sent.</summary>
+    /// <summary>The semicolon-separated signed header names, as sent.</summary>
     public required ReadOnlyMemory<char> SignedHeaders { get; init; }
 
     /// <summary>The signature as sent.</summary>
@@ -20,7 +20,7 @@ internal readonly record struct SignatureV4Claim
     public required bool IsPresigned { get; init; }
 }
 
-/// <summary>Where a claim stands, which decides how S3 refuses it.</summary>
+/// <summary>The location of a signature, which determines the error code for malformed values.</summary>
 internal enum ClaimPlace
 {
     Header,
@@ -28,7 +28,7 @@ internal enum ClaimPlace
     Form,
 }
 
-/// <summary>The credential of a claim: whose key, and what the signing key was derived for.</summary>
+/// <summary>An access key and its SigV4 scope: date, region and service.</summary>
 internal readonly record struct CredentialScope
 {
     public const string Service = "s3";
@@ -39,16 +39,14 @@ internal readonly record struct CredentialScope
     /// <summary><c>20130524/us-east-1/s3/aws4_request</c>: the third line of the string to sign.</summary>
     public required ReadOnlyMemory<char> Scope { get; init; }
 
-    /// <summary>The day the signing key is for, <c>20130524</c>.</summary>
+    /// <summary>The scope date, such as <c>20130524</c>.</summary>
     public ReadOnlySpan<char> Date => Scope.Span[..8];
 
-    /// <summary>The region the signing key is for.</summary>
     public ReadOnlySpan<char> Region => Part(1);
 
-    /// <summary>The service the signing key is for.</summary>
     public ReadOnlySpan<char> ServiceName => Part(2);
 
-    /// <summary>Reads <c>AKID/date/region/service/aws4_request</c> and checks all but the key itself.</summary>
+    /// <summary>Parses <c>AKID/date/region/service/aws4_request</c> and validates the scope for S3.</summary>
     /// <exception cref="S3Exception">AuthorizationHeaderMalformed or AuthorizationQueryParametersError.</exception>
     public static CredentialScope Parse(ReadOnlyMemory<char> text, string expectedRegion, ClaimPlace place)
     {
@@ -73,7 +71,7 @@ internal readonly record struct CredentialScope
 
     private static CredentialScope Split(ReadOnlyMemory<char> text, ClaimPlace place)
     {
-        // From the right: an access key may contain slashes, what follows it may not.
+        // Split from the right, because only the access key can contain slashes.
         Span<int> slashes = stackalloc int[4];
         var end = text.Length;
         for (var i = 3; i >= 0; i--)
@@ -97,8 +95,8 @@ internal readonly record struct CredentialScope
         return new CredentialScope { AccessKey = text.Span[..slashes[0]].ToString(), Scope = text[(slashes[0] + 1)..] };
     }
 
-    /// <summary>Refuses a key of another day than the request.</summary>
-    /// <exception cref="S3Exception">The day of the scope is not the day of signing.</exception>
+    /// <summary>Verifies that the scope date matches the request date.</summary>
+    /// <exception cref="S3Exception">The dates differ.</exception>
     public void CheckDate(ReadOnlySpan<char> amzDate, ClaimPlace place)
     {
         if (!amzDate[..8].SequenceEqual(Date))

@@ -3,17 +3,17 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Reads the claim of an <c>Authorization: AWS4-HMAC-SHA256 …</c> header. See
+/// Parses an <c>Authorization: AWS4-HMAC-SHA256 …</c> header. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-auth-using-authorization-header.html
 /// </summary>
 internal static class SignatureV4Header
 {
-    /// <summary>The claim, with its form, scope and time checked.</summary>
+    /// <summary>Parses the header and validates its format, scope and timestamp.</summary>
     /// <exception cref="S3Exception">AuthorizationHeaderMalformed, AccessDenied without a date, RequestTimeTooSkewed.</exception>
     public static SignatureV4Claim Parse(IncomingRequest request, string region, DateTimeOffset now)
         => ParseAny(request, region, now);
 
-    /// <summary>The claim of a request to another service than S3, whose name and region are the caller's to check.</summary>
+    /// <summary>Parses the header of an IAM or STS request without validating the service or region.</summary>
     /// <exception cref="S3Exception">AuthorizationHeaderMalformed, AccessDenied without a date, RequestTimeTooSkewed.</exception>
     public static SignatureV4Claim ParseQuery(IncomingRequest request, DateTimeOffset now)
         => ParseAny(request, region: null, now);
@@ -40,7 +40,7 @@ internal static class SignatureV4Header
     private static (ReadOnlyMemory<char> Credential, ReadOnlyMemory<char> SignedHeaders, ReadOnlyMemory<char> Signature) Split(
         ReadOnlyMemory<char> text)
     {
-        // As S3 does: how many components there are, then the form of each, then their names.
+        // Validate in the same order as S3: component count, syntax, then names.
         if (text.Span.Count(',') != 2)
         {
             throw Malformed("the authorization header requires three components: Credential, SignedHeaders, and Signature.");

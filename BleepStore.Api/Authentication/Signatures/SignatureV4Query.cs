@@ -3,17 +3,15 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>
-/// Reads the claim of a presigned URL. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-query-string-auth.html
-/// </summary>
+/// <summary>Parses a SigV4 presigned URL. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-query-string-auth.html</summary>
 internal static class SignatureV4Query
 {
-    /// <summary>The parameter that cannot sign itself.</summary>
+    /// <summary>The only parameter excluded from the canonical query string.</summary>
     public const string SignatureParameter = "X-Amz-Signature";
 
     private const int MaxLifetimeSeconds = 604_800;
 
-    /// <summary>The claim, with its form, scope and lifetime checked.</summary>
+    /// <summary>Parses the parameters and validates their format, scope and expiration.</summary>
     /// <exception cref="S3Exception">AuthorizationQueryParametersError, AccessDenied when expired or not yet valid.</exception>
     public static SignatureV4Claim Parse(IncomingRequest request, string region, DateTimeOffset now)
     {
@@ -59,7 +57,7 @@ internal static class SignatureV4Query
                 + "that is, the given X-Amz-Expires must be less than 604800 seconds");
         }
 
-        // Subtracting keeps a date near the end of the calendar from overflowing.
+        // Subtract instead of adding to avoid overflow near DateTimeOffset.MaxValue.
         if (signedAt - now > RequestTime.MaxSkew)
         {
             throw new S3Exception(S3Errors.AccessDenied
@@ -74,7 +72,7 @@ internal static class SignatureV4Query
 
     private static S3Exception Error(string message) => new(S3Errors.AuthorizationQueryParametersError.Because(message));
 
-    /// <summary>The six parameters, each exactly once.</summary>
+    /// <summary>The signature parameters. Each must appear exactly once.</summary>
     private struct Parameters
     {
         public string? Algorithm;

@@ -2,14 +2,11 @@ using System.Text;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>
-/// What clients sign when a header has letters beyond ASCII. Most sign the UTF-8 of their text, whatever they send; some sign the bytes that they send,
-/// which can be ISO 8859-1; and some send the bytes of UTF-8 as if each were a letter, and sign the UTF-8 of those letters.
-/// </summary>
+/// <summary>Handles client differences in signing non-ASCII header values. Most clients sign UTF-8, but some sign ISO 8859-1 or double-encoded UTF-8.</summary>
 internal static class SignedEncodings
 {
-    /// <summary>The other bytes that stand for a text whose UTF-8 did not match; none for plain ASCII.</summary>
-    /// <param name="utf8">A canonical request or a string to sign: all but the values of headers is ASCII.</param>
+    /// <summary>Returns the encodings to try after UTF-8 fails. Empty for ASCII input.</summary>
+    /// <param name="utf8">A canonical request or string to sign. Only its header values can be non-ASCII.</param>
     public static byte[][] Others(ReadOnlySpan<byte> utf8)
     {
         if (Ascii.IsValid(utf8))

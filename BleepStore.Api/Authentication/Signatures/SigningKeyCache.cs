@@ -6,8 +6,8 @@ using System.Text;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Keeps the derived signing keys, four HMACs each, of the credentials in use. Bounded: two generations of about
-/// <paramref name="capacity"/> keys, the older one dropped when the younger is full. A changed secret makes its keys anew.
+/// Caches derived signing keys, which cost four HMACs each. Holds two generations of about <paramref name="capacity"/> keys and drops the older when
+/// the newer fills. Changing a secret invalidates its entries.
 /// </summary>
 internal sealed class SigningKeyCache(int capacity = 4096)
 {
@@ -15,10 +15,9 @@ internal sealed class SigningKeyCache(int capacity = 4096)
     private volatile ConcurrentDictionary<(string AccessKey, int Date), Entry> _young = new();
     private volatile ConcurrentDictionary<(string AccessKey, int Date), Entry> _old = new();
 
-    /// <summary>How many keys are kept.</summary>
     public int Count => _young.Count + _old.Count;
 
-    /// <summary>The signing key (32 bytes) of that credential for one day; <paramref name="date"/> is eight digits.</summary>
+    /// <summary>Returns the 32-byte signing key for a date in <c>yyyyMMdd</c> format.</summary>
     public ReadOnlyMemory<byte> Get(Credential credential, ReadOnlySpan<char> date, string region, string service)
     {
         var id = (credential.AccessKey, int.Parse(date, CultureInfo.InvariantCulture));
@@ -37,7 +36,7 @@ internal sealed class SigningKeyCache(int capacity = 4096)
         return entry.Key;
     }
 
-    /// <summary>The signing key of a secret for one day, region and service, made anew.</summary>
+    /// <summary>Derives a signing key without using the cache.</summary>
     public static byte[] Derive(string secret, ReadOnlySpan<char> date, ReadOnlySpan<char> region, ReadOnlySpan<char> service)
     {
         Span<byte> key = stackalloc byte[HMACSHA256.HashSizeInBytes];

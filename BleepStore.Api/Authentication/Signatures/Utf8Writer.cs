@@ -39,7 +39,7 @@ internal ref struct Utf8Writer(int initialCapacity) : IDisposable
         _buffer[_length++] = "0123456789ABCDEF"u8[value & 15];
     }
 
-    /// <summary>Gives the buffer back. It is not cleared: a canonical request holds no secret of ours.</summary>
+    /// <summary>Returns the buffer to the pool without clearing it. A canonical request contains no server secrets.</summary>
     public void Dispose()
     {
         var buffer = _buffer;

@@ -4,10 +4,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>
-/// A request whose sender is known: the only thing that handlers take. Only its nested <see cref="Verifier"/> can construct one, so no
-/// handler can be reached around the signature check.
-/// </summary>
+/// <summary>An authenticated request. Only the nested <see cref="Verifier"/> can construct one, so handlers cannot bypass signature verification.</summary>
 internal sealed partial class VerifiedRequest
 {
     private VerifiedRequest(IncomingRequest incoming, Caller caller, PayloadMode payload, bool isPresigned)
@@ -21,19 +18,17 @@ internal sealed partial class VerifiedRequest
     /// <summary>The request as it was sent.</summary>
     public IncomingRequest Incoming { get; }
 
-    /// <summary>Who sent it.</summary>
     public Caller Caller { get; }
 
-    /// <summary>How its body has to prove itself while it is read.</summary>
+    /// <summary>How the body must be verified as it is read.</summary>
     public PayloadMode Payload { get; }
 
     /// <summary>True when the signature came in the query string.</summary>
     public bool IsPresigned { get; }
 
-    /// <summary>What a form upload may be; null for all other requests.</summary>
+    /// <summary>The form upload's constraints, or null for other requests.</summary>
     public FormUpload? Upload { get; private init; }
 
-    /// <summary>True when there was a signature at all.</summary>
     public bool IsSigned => Caller is Caller.Account;
 
     /// <summary>Bucket named by path or host; null for the service itself.</summary>
@@ -47,7 +42,7 @@ internal sealed partial class VerifiedRequest
     /// <summary>The header's value, or null when absent.</summary>
     public string? Header(string name) => Incoming.Header(name);
 
-    /// <summary>All headers whose name starts with a prefix, by lower-case name: for user metadata and grants.</summary>
+    /// <summary>Returns the headers with the given prefix, keyed by lowercase name.</summary>
     public IReadOnlyDictionary<string, string> HeadersStartingWith(string prefix)
     {
         var found = new SortedDictionary<string, string>(StringComparer.Ordinal);

@@ -4,19 +4,19 @@ using System.Security.Cryptography;
 namespace BleepStore.Api.Wire.Bodies;
 
 /// <summary>
-/// The <c>aws-chunked</c> encoding: chunks with or without signatures, then trailers. Data goes straight into the caller's buffer; a
-/// chunk's signature is verified when its last byte has passed, so nothing may be published before the clean end. See
-/// https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming.html and …/sigv4-streaming-trailers.html
+/// Decodes an <c>aws-chunked</c> body directly into the caller's buffer. Each chunk is verified only after it has been read, so callers must not
+/// publish data before the stream ends successfully. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming.html and
+/// …/sigv4-streaming-trailers.html
 /// </summary>
 /// <param name="source">The raw body.</param>
-/// <param name="signatures">The chain that verifies each chunk; null when chunks are not signed.</param>
-/// <param name="trailers">What may follow the last chunk.</param>
+/// <param name="signatures">The chunk verifier, or null if chunks are unsigned.</param>
+/// <param name="trailers">The trailers expected after the last chunk.</param>
 internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signatures, ChunkTrailers trailers) : BodyFraming(source)
 {
     private const int MaxHeaderBytes = 8 * 1024;
     private const int MaxTrailerBytes = 16 * 1024;
 
-    // What is read beyond a chunk header is copied once, so the window is small; it grows for a long line only.
+    // Data read past a chunk header needs an extra copy, so keep the buffer small. It grows only for long lines.
     private const int WindowBytes = 512;
 
     private readonly IncrementalHash? _chunkHash = signatures is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -65,7 +65,7 @@ internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signature
         base.Dispose();
     }
 
-    /// <summary>Closes the chunk that has passed and opens the next; false when that was the last, and all behind it is right.</summary>
+    /// <summary>Verifies the current chunk and reads the next header. Returns false after verifying the final chunk and trailers.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<bool> NextChunkAsync(CancellationToken cancellationToken)
     {
@@ -134,7 +134,7 @@ internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signature
                 return line;
             }
 
-            // One byte more than the limit may be the CR of a line that is just short enough.
+            // Allow one extra byte for the CR of a maximum-length line.
             if (length >= 0 || _end - _start > limit + 1)
                 throw tooLong.Exception();
 

@@ -4,14 +4,14 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>The checksum of a body that was read to its end.</summary>
-/// <param name="Algorithm">The client's, the upload's, or CRC64NVME where nobody named one.</param>
+/// <summary>The checksum of a fully read body.</summary>
+/// <param name="Algorithm">The algorithm chosen by the client or the multipart upload. Defaults to CRC64NVME.</param>
 /// <param name="Value">The value, most significant byte first.</param>
-/// <param name="SentByClient">True when the client sent it and it was found right; false when it is only ours.</param>
-/// <param name="Crc64Nvme">The CRC64NVME where that was wanted too; null elsewhere.</param>
+/// <param name="SentByClient">Whether the client supplied a matching checksum.</param>
+/// <param name="Crc64Nvme">The additional CRC64NVME, if requested.</param>
 internal sealed record BodyChecksum(ChecksumAlgorithm Algorithm, byte[] Value, bool SentByClient, byte[]? Crc64Nvme);
 
-/// <summary>All digests of one body, computed as its bytes pass, and held against the promises at its end.</summary>
+/// <summary>Computes a body's digests while streaming and compares them with the expected values at the end.</summary>
 internal sealed class BodyDigests : IDisposable
 {
     private readonly BodyPromises _promises;
@@ -21,10 +21,10 @@ internal sealed class BodyDigests : IDisposable
     private readonly bool _wantsCrc64Nvme;
     private readonly RunningChecksum? _crc64Nvme;
 
-    /// <summary>Starts all digests that the promises ask for.</summary>
-    /// <param name="promises">What the client promised.</param>
+    /// <summary>Initializes the required hash algorithms.</summary>
+    /// <param name="promises">The digests declared by the client.</param>
     /// <param name="algorithmOfUpload">The algorithm to compute when the client sends none; CRC64NVME when null.</param>
-    /// <param name="wantsCrc64Nvme">True to compute CRC64NVME beside another algorithm of the client's.</param>
+    /// <param name="wantsCrc64Nvme">Whether to compute CRC64NVME in addition to the client's algorithm.</param>
     public BodyDigests(BodyPromises promises, ChecksumAlgorithm? algorithmOfUpload, bool wantsCrc64Nvme)
     {
         _promises = promises;
@@ -32,12 +32,12 @@ internal sealed class BodyDigests : IDisposable
         _wantsCrc64Nvme = wantsCrc64Nvme;
         _crc64Nvme = wantsCrc64Nvme && _checksum.Algorithm != ChecksumAlgorithm.Crc64Nvme ? RunningChecksum.Create(ChecksumAlgorithm.Crc64Nvme) : null;
 
-        // A client that signs its payload and sends SHA-256 as checksum wants one and the same digest.
+        // Hash only once when SHA-256 is both the payload hash and the checksum.
         if (promises.PayloadSha256 is not null && _checksum.Algorithm != ChecksumAlgorithm.Sha256)
             _sha256 = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     }
 
-    /// <summary>Takes the next bytes, which must stay as they are until it is done.</summary>
+    /// <summary>Appends data. The buffer must not change until the task completes.</summary>
     public ValueTask AppendAsync(ReadOnlyMemory<byte> data)
     {
         _sha256?.AppendData(data.Span);
@@ -46,9 +46,9 @@ internal sealed class BodyDigests : IDisposable
         return _md5.AppendAsync(data);
     }
 
-    /// <summary>Computes all digests and refuses the body when one is not what was promised. Called once.</summary>
-    /// <param name="trailer">Gives the value of a trailer; null when the body has none of that name.</param>
-    /// <exception cref="S3Exception">A digest differs; that of the payload hash first, as S3 does.</exception>
+    /// <summary>Finalizes and verifies all digests. Call once.</summary>
+    /// <param name="trailer">Returns a trailer's value, or null if it is missing.</param>
+    /// <exception cref="S3Exception">A digest does not match. As in S3, the payload hash is checked first.</exception>
     public (byte[] Md5, BodyChecksum Checksum) Verify(Func<string, string?> trailer)
     {
         var md5 = _md5.Finish();
@@ -66,7 +66,7 @@ internal sealed class BodyDigests : IDisposable
 
         if (_promises.ContentMd5 is { } contentMd5 && !contentMd5.AsSpan().SequenceEqual(md5))
         {
-            // S3 gives the expected digest of an object in hex, that of a part and all calculated ones in base64.
+            // S3 reports the expected digest in hex for objects and in Base64 for parts. The calculated digest is always Base64.
             throw new S3Exception(BodyRejection.ContentMd5Differs.Error()
                 .With("ExpectedDigest", _promises.IsOfPart ? Convert.ToBase64String(contentMd5) : Convert.ToHexStringLower(contentMd5))
                 .With("CalculatedDigest", Convert.ToBase64String(md5)));

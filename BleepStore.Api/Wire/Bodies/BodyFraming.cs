@@ -3,14 +3,14 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>Takes the frames off a body: gives the bytes that are meant, and an end only where the framing has one.</summary>
+/// <summary>Decodes a request body's framing and returns its payload.</summary>
 internal abstract class BodyFraming(Stream source) : IDisposable
 {
-    /// <summary>Reads into a buffer that is not empty; 0 is the clean end, after which it is not called again.</summary>
-    /// <exception cref="S3Exception">The framing or a signature is broken, or the client stopped sending.</exception>
+    /// <summary>Reads into a non-empty buffer. Returns 0 at a valid end of the body and must not be called again afterward.</summary>
+    /// <exception cref="S3Exception">The framing or a signature is invalid, or the body is truncated.</exception>
     public abstract ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken);
 
-    /// <summary>The value of a trailer, known after the end; null when the framing has none or the body did not have it.</summary>
+    /// <summary>Returns a trailer's value after the body has been read, or null if it is missing.</summary>
     public virtual string? Trailer(string name) => null;
 
     /// <inheritdoc/>
@@ -18,10 +18,7 @@ internal abstract class BodyFraming(Stream source) : IDisposable
     {
     }
 
-    /// <summary>
-    /// Reads what the client sends. Nothing is asked of the connection before the first call, so that <c>100 Continue</c> is sent only to a
-    /// client whose body is wanted.
-    /// </summary>
+    /// <summary>Reads from the connection. No read occurs before the first call, so <c>100 Continue</c> is sent only when the body is needed.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     protected async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
@@ -35,13 +32,13 @@ internal abstract class BodyFraming(Stream source) : IDisposable
         }
         catch (IOException e)
         {
-            // A broken HTTP framing or a connection that went away: whatever came, it is not the whole body.
+            // Invalid HTTP framing or a disconnect means that the body is incomplete.
             throw BodyRejection.Terminated.Exception(cause: e);
         }
     }
 }
 
-/// <summary>A body that is nothing but its bytes.</summary>
+/// <summary>A body with no additional framing.</summary>
 internal sealed class PlainFraming(Stream source) : BodyFraming(source)
 {
     /// <inheritdoc/>

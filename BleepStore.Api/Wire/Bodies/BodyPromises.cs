@@ -5,34 +5,34 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>What a request's headers promise about its body; held against the bytes at the last read.</summary>
+/// <summary>The length and digests declared in the request headers, which are verified on the final read.</summary>
 internal sealed record BodyPromises
 {
     private const string DecodedLengthHeader = "x-amz-decoded-content-length";
 
-    /// <summary>Length after decoding; null when nothing was announced.</summary>
+    /// <summary>The decoded length, or null if not declared.</summary>
     public long? LengthBytes { get; init; }
 
     /// <summary>Content-MD5; null when not sent.</summary>
     public byte[]? ContentMd5 { get; init; }
 
-    /// <summary>True where the body is a part of an upload.</summary>
+    /// <summary>Whether the body is a multipart upload part.</summary>
     public bool IsOfPart { get; init; }
 
-    /// <summary>The SHA-256 that was signed; null when the payload was not.</summary>
+    /// <summary>The signed payload hash, or null if the payload is unsigned.</summary>
     public ReadOnlyMemory<byte>? PayloadSha256 { get; init; }
 
-    /// <summary>Algorithm of the checksum that is sent, in a header or a trailer; null when none is.</summary>
+    /// <summary>The algorithm of the header or trailer checksum, if any.</summary>
     public ChecksumAlgorithm? Algorithm { get; init; }
 
-    /// <summary>The checksum of a header; null when it comes in the trailer, or not at all.</summary>
+    /// <summary>The checksum from a header, or null if it is absent or sent in a trailer.</summary>
     public byte[]? Checksum { get; init; }
 
     /// <summary>Names of the trailers that <c>x-amz-trailer</c> declares, in lower case.</summary>
     public ImmutableArray<string> Trailers { get; init; } = [];
 
-    /// <summary>Reads the promises out of the headers and refuses those that contradict each other or the requirements.</summary>
-    /// <exception cref="S3Exception">One of <see cref="BodyRejection"/>, or the error of an unknown algorithm.</exception>
+    /// <summary>Parses the headers and checks that they are consistent and meet the operation's requirements.</summary>
+    /// <exception cref="S3Exception">A <see cref="BodyRejection"/> applies, or the algorithm is unknown.</exception>
     public static BodyPromises Read(IncomingRequest request, PayloadMode payload, BodyRequirements requirements)
     {
         var contentMd5 = ReadContentMd5(request);
@@ -149,11 +149,11 @@ internal sealed record BodyPromises
         return length;
     }
 
-    // S3 does not know transfers whose length only their end tells, and says that of uploads alone.
+    // S3 returns NotImplemented for a chunked transfer of unknown length, but only for PUT.
     private static bool IsChunkedPut(IncomingRequest request)
         => HttpMethods.IsPut(request.Method) && request.Headers.ContainsKey("Transfer-Encoding") && request.Header(DecodedLengthHeader) is null;
 
-    // S3 answers a length that is no number as if it were absent.
+    // S3 treats a non-numeric length as missing.
     private static long? DecodedLength(IncomingRequest request)
         => request.Header(DecodedLengthHeader) is { } text
             && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var length) ? length : null;

@@ -2,7 +2,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>Every reason for which a request body is refused.</summary>
+/// <summary>Reasons for rejecting a request body.</summary>
 internal enum BodyRejection
 {
     LengthMissing,
@@ -27,12 +27,11 @@ internal enum BodyRejection
     IntegrityMissing,
 }
 
-/// <summary>The table from the reason of a refusal to what the client is told, in the words of AWS.</summary>
+/// <summary>Maps rejection reasons to AWS error codes and messages.</summary>
 internal static class BodyRejections
 {
     /// <summary>The error for a reason.</summary>
-    /// <param name="reason">Why the body is refused.</param>
-    /// <param name="subject">The header or algorithm it is about, where the sentence names one.</param>
+    /// <param name="subject">The header or algorithm name to include in the message.</param>
     public static S3Error Error(this BodyRejection reason, string subject = "") => reason switch
     {
         BodyRejection.LengthMissing => S3Errors.MissingContentLength,
@@ -64,7 +63,7 @@ internal static class BodyRejections
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "No error for this reason."),
     };
 
-    /// <summary>The same, ready to be thrown.</summary>
+    /// <summary>Creates an exception for a rejection reason.</summary>
     public static S3Exception Exception(this BodyRejection reason, string subject = "", Exception? cause = null)
         => new(reason.Error(subject), cause);
 }

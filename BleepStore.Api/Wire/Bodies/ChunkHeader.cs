@@ -2,7 +2,7 @@ using System.Text;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>Reads the line before a chunk's data: <c>400;chunk-signature=…</c>, or <c>400</c> where chunks are not signed.</summary>
+/// <summary>Parses a chunk header: <c>400;chunk-signature=…</c>, or <c>400</c> for unsigned chunks.</summary>
 internal static class ChunkHeader
 {
     /// <summary>Length of a signature in characters.</summary>
@@ -10,10 +10,10 @@ internal static class ChunkHeader
 
     private const int MaxSizeDigits = 16;
 
-    /// <summary>Parses a line; false when it is anything but what the encoding has there.</summary>
+    /// <summary>Returns false if the header is malformed.</summary>
     /// <param name="line">The line without its CRLF.</param>
-    /// <param name="isSigned">Whether the line must carry a signature, or must not.</param>
-    /// <param name="signature">Takes the signature, not yet looked at.</param>
+    /// <param name="isSigned">True if a signature is required; false if it is forbidden.</param>
+    /// <param name="signature">Receives the unverified signature.</param>
     /// <param name="sizeBytes">Length of the chunk's data.</param>
     public static bool TryParse(ReadOnlySpan<byte> line, bool isSigned, Span<char> signature, out long sizeBytes)
     {

@@ -5,9 +5,9 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>The trailers of one <c>aws-chunked</c> body: those that <c>x-amz-trailer</c> declared, signed where the chunks are.</summary>
-/// <param name="declared">Their names in lower case.</param>
-/// <param name="isSigned">True when the signature of the trailers must be the last of them.</param>
+/// <summary>Collects and verifies the trailers of an <c>aws-chunked</c> body.</summary>
+/// <param name="declared">The lowercase names from <c>x-amz-trailer</c>.</param>
+/// <param name="isSigned">Whether the trailers must end with a signature.</param>
 internal sealed class ChunkTrailers(ImmutableArray<string> declared, bool isSigned)
 {
     private const string SignatureName = "x-amz-trailer-signature";
@@ -15,14 +15,14 @@ internal sealed class ChunkTrailers(ImmutableArray<string> declared, bool isSign
     private readonly StringBuilder _canonical = new();
     private string? _signature;
 
-    /// <summary>The value of a trailer; null when it has not come.</summary>
+    /// <summary>Returns a trailer's value, or null if it has not been received.</summary>
     public string? Find(string name) => _values.GetValueOrDefault(name);
 
-    /// <summary>Takes one line without its CRLF.</summary>
-    /// <exception cref="S3Exception">MalformedTrailerError: no trailer, undeclared, twice the same, or behind the signature.</exception>
+    /// <summary>Parses one trailer line, excluding its CRLF.</summary>
+    /// <exception cref="S3Exception">MalformedTrailerError: the trailer is invalid, undeclared, duplicated, or follows the signature.</exception>
     public void Add(ReadOnlySpan<byte> line)
     {
-        // A widespread client ends the value itself with a line feed before the CRLF; S3 takes that, so we do.
+        // A widely used client adds an LF before the CRLF, which S3 accepts.
         if (line[^1] == '\n')
             line = line[..^1];
 
@@ -44,8 +44,8 @@ internal sealed class ChunkTrailers(ImmutableArray<string> declared, bool isSign
         _canonical.Append(name).Append(':').Append(value).Append('\n');
     }
 
-    /// <summary>Holds what has come against what was declared and signed.</summary>
-    /// <exception cref="S3Exception">MalformedTrailerError: one is missing. SignatureDoesNotMatch.</exception>
+    /// <summary>Verifies that all declared trailers arrived and that their signature is valid.</summary>
+    /// <exception cref="S3Exception">MalformedTrailerError if a trailer is missing, or SignatureDoesNotMatch.</exception>
     public void Verify(IChunkVerifier? signatures)
     {
         if (_values.Count != declared.Length || (isSigned && _signature is null))

@@ -1,11 +1,11 @@
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>Tells whether the chunks of one streamed body are what the client signed. Asked in their order, by one caller.</summary>
+/// <summary>Verifies the chunk signatures of one body. Calls must be in chunk order and must not be concurrent.</summary>
 internal interface IChunkVerifier
 {
-    /// <summary>Checks the next chunk by the SHA-256 (32 bytes) of its data.</summary>
+    /// <summary>Verifies the next chunk's signature, given the SHA-256 hash of its data.</summary>
     bool VerifyChunk(ReadOnlySpan<byte> dataSha256, ReadOnlySpan<char> signature);
 
-    /// <summary>Checks the trailer by the SHA-256 (32 bytes) of its canonical lines, <c>name:value\n</c> each.</summary>
+    /// <summary>Verifies the trailer signature, given the SHA-256 hash of the canonical <c>name:value\n</c> lines.</summary>
     bool VerifyTrailer(ReadOnlySpan<byte> trailerSha256, ReadOnlySpan<char> signature);
 }

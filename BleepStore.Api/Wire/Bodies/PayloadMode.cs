@@ -1,12 +1,12 @@
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>How a verified request's body proves that it is what was signed: the contract between verifier and <c>Bodies</c>.</summary>
+/// <summary>Specifies how a request body is verified against the request signature.</summary>
 internal abstract record PayloadMode
 {
     /// <summary>The body's SHA-256 was signed (32 bytes) and is checked at its last read.</summary>
     public sealed record SignedHash(ReadOnlyMemory<byte> Sha256) : PayloadMode;
 
-    /// <summary>UNSIGNED-PAYLOAD, presigned or anonymous: the bytes prove nothing by themselves.</summary>
+    /// <summary>The body is not signed: UNSIGNED-PAYLOAD, presigned or anonymous.</summary>
     public sealed record Unsigned : PayloadMode;
 
     /// <summary>STREAMING-AWS4-HMAC-SHA256-PAYLOAD, …-TRAILER with <paramref name="HasTrailer"/>: every chunk is signed.</summary>

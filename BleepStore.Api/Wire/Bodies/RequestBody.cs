@@ -3,9 +3,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Wire.Bodies;
 
 /// <summary>
-/// The body of one request, ready to be read once: what the client promised about it is refused or verified here, so that an operation
-/// sees either bytes that are right to the last one, or an exception. The headers are judged by <see cref="Open"/>, before anything is
-/// read; all else at the read that would return 0. A reader that knows the length must still read to 0.
+/// A request body that is verified as it is read. <see cref="Open"/> validates the headers, and the final read validates the length and digests.
+/// Callers must read until 0 is returned, even if they know the length.
 /// </summary>
 internal sealed class RequestBody : IDisposable
 {
@@ -25,13 +24,13 @@ internal sealed class RequestBody : IDisposable
     /// <summary>The verified bytes. Asynchronous reads only, one at a time.</summary>
     public Stream Content => _content;
 
-    /// <summary>The announced length after decoding; of a body whose length is optional and was not sent, the bytes read so far.</summary>
+    /// <summary>The declared decoded length or, if none was declared, the number of bytes read so far.</summary>
     public long LengthBytes => _announcedBytes ?? _content.Count;
 
-    /// <summary>The announced length after decoding; null where none was: the file of a form.</summary>
+    /// <summary>The declared decoded length, or null if unknown, as for a form upload.</summary>
     public long? AnnouncedBytes => _announcedBytes;
 
-    /// <summary>True once all bytes were read and found right.</summary>
+    /// <summary>True once the entire body has been read and verified.</summary>
     public bool IsVerified => _content.Result is not null;
 
     /// <summary>MD5 of the bytes: the ETag of an object or a part. Known once <see cref="IsVerified"/>.</summary>
@@ -41,27 +40,26 @@ internal sealed class RequestBody : IDisposable
     public BodyChecksum Checksum => Result.Checksum;
 
     private (byte[] Md5, BodyChecksum Checksum) Result
-        => _content.Result ?? throw new InvalidOperationException("The digests of a body are known only after the read that returned 0.");
+        => _content.Result ?? throw new InvalidOperationException("Digests are not available until the body has been read to the end.");
 
     /// <summary>Opens the body of a verified request. Reads nothing.</summary>
-    /// <exception cref="S3Exception">The headers already show that the body cannot be accepted.</exception>
+    /// <exception cref="S3Exception">The headers are invalid or do not meet the requirements.</exception>
     public static RequestBody Open(IncomingRequest request, PayloadMode payload, BodyRequirements requirements)
     {
         var promises = BodyPromises.Read(request, payload, requirements);
         return new RequestBody(Unframe(request.Body, payload, promises), promises, requirements);
     }
 
-    /// <summary>Reads the whole body, for documents: an object's bytes, however few, are read from <see cref="Content"/>.</summary>
-    /// <returns>All bytes, verified.</returns>
-    /// <exception cref="S3Exception">The body is refused, or longer than the requirements allow.</exception>
+    /// <summary>Buffers and verifies the entire body. Use this only for documents; stream object data from <see cref="Content"/>.</summary>
+    /// <exception cref="S3Exception">The body is invalid or too large.</exception>
     public async ValueTask<byte[]> ReadAllAsync(CancellationToken cancellationToken)
     {
-        // Nothing is believed beyond 64 KiB: memory grows with the bytes that come, not with those that were promised.
+        // Preallocate at most 64 KiB, because the declared length is untrusted.
         var bytes = new byte[(int)Math.Min(_announcedBytes ?? 4 * 1024, 64 * 1024)];
         var length = 0;
         while (true)
         {
-            // A body that fills its announced length has only its end left, which needs no room.
+            // After the declared length, use a scratch byte for the final read instead of growing the buffer.
             var free = length == _announcedBytes ? new byte[1] : bytes.AsMemory(length);
             var count = await _content.ReadAsync(free, cancellationToken);
             if (count == 0)
@@ -91,6 +89,6 @@ internal sealed class RequestBody : IDisposable
         PayloadMode.StreamingUnsignedTrailer => new AwsChunkedFraming(
             source, signatures: null, new ChunkTrailers(promises.Trailers, isSigned: false)),
         PayloadMode.SignedHash or PayloadMode.Unsigned => new PlainFraming(source),
-        _ => throw new ArgumentOutOfRangeException(nameof(payload), payload, "A payload mode without a framing."),
+        _ => throw new ArgumentOutOfRangeException(nameof(payload), payload, "Unknown payload mode."),
     };
 }

@@ -6,14 +6,14 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Wire.Bodies;
 
 /// <summary>
-/// The bytes of a body for whoever stores them: counted, hashed in the reader's own buffer, and ended only when every promise was kept.
-/// The read that would return 0 throws instead when one was not; every later read throws again.
+/// Counts and hashes a body in the caller's buffer. If the length or a digest does not match, the final read throws instead of returning 0, and so
+/// does every later read.
 /// </summary>
 internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, long? lengthBytes, BodyRequirements requirements) : ForwardStream
 {
     private bool _failed;
 
-    /// <summary>Bytes handed out so far.</summary>
+    /// <summary>The number of bytes read so far.</summary>
     public long Count { get; private set; }
 
     /// <summary>The digests, once a read has returned 0; null before.</summary>
@@ -36,7 +36,7 @@ internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, l
         if (Result is not null || buffer.IsEmpty)
             return 0;
 
-        // Also a read that was cancelled leaves no body behind that could still end well.
+        // Set the flag first so that any exception, including cancellation, fails the stream permanently.
         _failed = true;
         var count = await framing.ReadAsync(buffer, cancellationToken);
         Count += count;

@@ -18,20 +18,20 @@ internal sealed class CarrylessFolding
     private readonly Vector128<ulong> _by512Bits;
     private readonly Vector128<ulong> _by128Bits;
 
-    /// <summary>Computes the distances for one polynomial.</summary>
+    /// <summary>Computes the folding constants for a polynomial.</summary>
     /// <param name="powerOfX">x to that power modulo the polynomial, the coefficient of x^j at bit 63 - j.</param>
     public CarrylessFolding(Func<ulong, ulong> powerOfX)
     {
-        // The product of two reflected factors comes out multiplied by x once too often, hence the exponents less one.
+        // Multiplying reflected operands adds a factor of x, so subtract one from each exponent.
         _by512Bits = Vector128.Create(powerOfX(512 + 64 - 1), powerOfX(512 - 1));
         _by128Bits = Vector128.Create(powerOfX(128 + 64 - 1), powerOfX(128 - 1));
     }
 
-    /// <summary>Folds all whole lanes of <paramref name="data"/> into 16 bytes that stand for them.</summary>
+    /// <summary>Folds all complete lanes of <paramref name="data"/> into 16 bytes with the same remainder.</summary>
     /// <param name="state">State before the data.</param>
     /// <param name="data">At least <see cref="MinimumBytes"/>.</param>
-    /// <param name="folded">Takes the 16 bytes, to be run over with a state of zero.</param>
-    /// <returns>How many bytes were folded; the rest is still to be run over.</returns>
+    /// <param name="folded">Receives the 16 bytes, which the caller processes with an initial state of zero.</param>
+    /// <returns>The number of bytes consumed. The caller processes the rest.</returns>
     public int Fold(ulong state, ReadOnlySpan<byte> data, Span<byte> folded)
     {
         Debug.Assert(data.Length >= MinimumBytes, "A message shorter than four lanes cannot be folded.");

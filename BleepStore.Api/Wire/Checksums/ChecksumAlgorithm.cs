@@ -1,7 +1,7 @@
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// The checksums a client may send or ask for besides the ETag; the numbers reach disk. See
+/// The supported S3 checksum algorithms. The numeric values are persisted. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/checking-object-integrity.html
 /// </summary>
 internal enum ChecksumAlgorithm
@@ -18,12 +18,12 @@ internal enum ChecksumAlgorithm
     XxHash128 = 10,
 }
 
-/// <summary>What the checksum of a multipart object covers; the numbers reach disk.</summary>
+/// <summary>How a multipart object's checksum is computed. The numeric values are persisted.</summary>
 internal enum ChecksumType
 {
-    /// <summary>All bytes of the object: what a single PUT of them would have got.</summary>
+    /// <summary>A checksum of the entire object, identical to that of a single PUT.</summary>
     FullObject = 1,
 
-    /// <summary>The concatenated checksums of the parts, written with <c>-N</c> behind.</summary>
+    /// <summary>A checksum of the concatenated part checksums, with a <c>-N</c> suffix.</summary>
     Composite = 2,
 }

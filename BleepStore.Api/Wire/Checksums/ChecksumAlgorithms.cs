@@ -3,23 +3,21 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>What one algorithm is called and may be used for.</summary>
-/// <param name="Algorithm">The algorithm itself.</param>
+/// <summary>The names and capabilities of a checksum algorithm.</summary>
 /// <param name="Name">As in <c>x-amz-checksum-algorithm</c> and XML.</param>
 /// <param name="HeaderName">The header or trailer that carries its value.</param>
 /// <param name="LengthBytes">Length of the value before base64.</param>
-/// <param name="CanBeComposite">True when a multipart object may have a checksum of its parts' checksums.</param>
-/// <param name="CanBeFullObject">True when the checksum of a whole follows from those of its parts.</param>
+/// <param name="CanBeComposite">Whether the algorithm supports composite multipart checksums.</param>
+/// <param name="CanBeFullObject">Whether part checksums can be combined into a full-object checksum.</param>
 internal sealed record ChecksumAlgorithmInfo(
     ChecksumAlgorithm Algorithm, string Name, string HeaderName, int LengthBytes, bool CanBeComposite, bool CanBeFullObject);
 
-/// <summary>The table of checksum algorithms, and the parsing of everything that names one.</summary>
+/// <summary>Checksum algorithm metadata and header parsing.</summary>
 internal static class ChecksumAlgorithms
 {
-    /// <summary>Headers that carry a value start with this.</summary>
     public const string HeaderPrefix = "x-amz-checksum-";
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>All algorithms, ordered by enum value.</summary>
     public static readonly ImmutableArray<ChecksumAlgorithmInfo> All =
     [
         new(ChecksumAlgorithm.Crc32, "CRC32", "x-amz-checksum-crc32", 4, CanBeComposite: true, CanBeFullObject: true),
@@ -40,14 +38,13 @@ internal static class ChecksumAlgorithms
     /// <summary>XML elements that carry a value.</summary>
     public static readonly ImmutableArray<string> ElementNames = [.. All.Select(info => "Checksum" + info.Name)];
 
-    /// <summary>These share the prefix and carry no value.</summary>
+    /// <summary>Headers that share the prefix but do not contain a checksum.</summary>
     private static readonly ImmutableArray<string> OtherHeaders =
         ["x-amz-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-type"];
 
-    /// <summary>The row of an algorithm.</summary>
     public static ChecksumAlgorithmInfo Info(this ChecksumAlgorithm algorithm) => All[(int)algorithm - 1];
 
-    /// <summary>Reads <c>x-amz-checksum-algorithm</c> or <c>x-amz-sdk-checksum-algorithm</c>, in any case.</summary>
+    /// <summary>Parses an algorithm name, ignoring case.</summary>
     /// <exception cref="S3Exception">InvalidRequest.</exception>
     public static ChecksumAlgorithm ParseName(string name)
     {
@@ -62,8 +59,8 @@ internal static class ChecksumAlgorithms
             + $"[{string.Join(", ", All.Select(i => i.Name))}]"));
     }
 
-    /// <summary>The algorithm whose value this header or trailer carries, in any case; null for every header that carries none.</summary>
-    /// <exception cref="S3Exception">The name looks like a checksum's and is not one of ours.</exception>
+    /// <summary>Returns the algorithm for a checksum header or trailer name, ignoring case. Returns null for other headers.</summary>
+    /// <exception cref="S3Exception">The header specifies an unsupported algorithm.</exception>
     public static ChecksumAlgorithm? FromHeaderName(string headerName)
     {
         if (!headerName.StartsWith(HeaderPrefix, StringComparison.OrdinalIgnoreCase))
@@ -79,10 +76,9 @@ internal static class ChecksumAlgorithms
             : throw new S3Exception(S3Errors.InvalidRequest.Because("The algorithm type you specified in x-amz-checksum- header is invalid."));
     }
 
-    /// <summary>Decides the type of a multipart upload's checksum from what CreateMultipartUpload was sent.</summary>
-    /// <param name="algorithm">The algorithm that was named.</param>
+    /// <summary>Determines the checksum type for CreateMultipartUpload.</summary>
     /// <param name="typeHeader"><c>x-amz-checksum-type</c>, null when absent.</param>
-    /// <exception cref="S3Exception">InvalidRequest: an unknown type, or one the algorithm cannot have.</exception>
+    /// <exception cref="S3Exception">InvalidRequest: the type is unknown or unsupported by the algorithm.</exception>
     public static ChecksumType ResolveMultipartType(ChecksumAlgorithm algorithm, string? typeHeader)
     {
         var info = algorithm.Info();
@@ -109,17 +105,17 @@ internal static class ChecksumAlgorithms
     /// <summary>As in <c>x-amz-checksum-type</c> and XML.</summary>
     public static string Name(this ChecksumType type) => type == ChecksumType.FullObject ? "FULL_OBJECT" : "COMPOSITE";
 
-    /// <summary>Reads a value as clients send it: canonical base64 of exactly the algorithm's length; null when it is not.</summary>
+    /// <summary>Decodes a checksum. Returns null unless it is canonical Base64 of the correct length.</summary>
     public static byte[]? DecodeValue(ChecksumAlgorithm algorithm, string text) => DecodeBase64(text, algorithm.Info().LengthBytes);
 
-    /// <summary>Canonical base64 of exactly that many bytes; null for anything else.</summary>
+    /// <summary>Decodes canonical Base64 of the given length. Returns null for any other input.</summary>
     public static byte[]? DecodeBase64(string text, int lengthBytes)
     {
         var value = new byte[lengthBytes];
         if (!Convert.TryFromBase64String(text, value, out var written) || written != lengthBytes)
             return null;
 
-        // The decoder forgives white space and set bits behind the last byte; then two texts would be one value.
+        // Round-trip to reject whitespace and nonzero padding bits, which the decoder accepts.
         return Convert.ToBase64String(value) == text ? value : null;
     }
 }

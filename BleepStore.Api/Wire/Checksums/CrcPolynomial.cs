@@ -5,8 +5,8 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// One reflected CRC: runs over bytes at memory speed and combines the CRCs of two pieces into that of their concatenation. States and
-/// polynomials are reflected: the coefficient of x^j is bit (width - 1 - j). Initial value and final XOR are all ones.
+/// Computes and combines CRCs for one reflected polynomial, where the coefficient of x^j is bit (width - 1 - j). The initial value and final XOR are
+/// all ones.
 /// </summary>
 internal sealed class CrcPolynomial
 {
@@ -41,7 +41,7 @@ internal sealed class CrcPolynomial
 
     private ulong One => 1UL << (_width - 1);
 
-    /// <summary>The state after more bytes.</summary>
+    /// <summary>Returns the state after processing the data.</summary>
     public ulong Update(ulong state, ReadOnlySpan<byte> data)
     {
         if (Pclmulqdq.IsSupported && data.Length >= CarrylessFolding.MinimumBytes)
@@ -54,17 +54,14 @@ internal sealed class CrcPolynomial
         return UpdateByTable(state, data);
     }
 
-    /// <summary>The CRC that a state stands for.</summary>
+    /// <summary>Applies the final XOR.</summary>
     public ulong Finish(ulong state) => state ^ InitialState;
 
-    /// <summary>The CRC of two pieces one after the other, from the CRC of each.</summary>
-    /// <param name="first">CRC of the first piece.</param>
-    /// <param name="second">CRC of the second piece.</param>
-    /// <param name="secondLengthBytes">Length of the second piece.</param>
+    /// <summary>Combines the CRCs of two blocks into the CRC of their concatenation.</summary>
     public ulong Combine(ulong first, ulong second, long secondLengthBytes)
         => Multiply(PowerOfX(checked((ulong)secondLengthBytes * 8)), first) ^ second;
 
-    /// <summary>The portable way, by eight tables; public so that its equality with folding can be tested.</summary>
+    /// <summary>The portable slicing-by-8 implementation. Public so that tests can compare it with the folding implementation.</summary>
     public ulong UpdateByTable(ulong state, ReadOnlySpan<byte> data)
     {
         if (ReferenceEquals(this, Crc32C))

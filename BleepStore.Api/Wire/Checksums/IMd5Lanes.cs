@@ -2,35 +2,35 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>As many 32-bit words as MD5s are computed at once: one in a register, or eight or sixteen in a vector. Names as in RFC 1321.</summary>
+/// <summary>A vector of 32-bit words with one lane per MD5 computation. Function names follow RFC 1321.</summary>
 /// <typeparam name="TSelf">The implementing type.</typeparam>
 internal interface IMd5Lanes<TSelf>
     where TSelf : unmanaged, IMd5Lanes<TSelf>
 {
-    /// <summary>How many words.</summary>
+    /// <summary>The number of lanes.</summary>
     static abstract int Count { get; }
 
-    /// <summary>With fewer messages than these, one after another is faster.</summary>
+    /// <summary>The minimum number of messages for which SIMD is faster than sequential hashing.</summary>
     static abstract int LeastWorthwhile { get; }
 
-    /// <summary>The same word in all lanes.</summary>
+    /// <summary>Broadcasts a value to all lanes.</summary>
     static abstract TSelf Create(uint value);
 
     /// <summary>Reads the sixteen words of one block from each of <see cref="Count"/> messages.</summary>
-    /// <param name="blocks">Where the block of each message is.</param>
-    /// <param name="words">Takes sixteen.</param>
+    /// <param name="blocks">A pointer to each message's block.</param>
+    /// <param name="words">Receives the 16 transposed words.</param>
     static abstract unsafe void Load(byte** blocks, Span<TSelf> words);
 
     /// <summary>Modulo 2^32.</summary>
     static abstract TSelf operator +(TSelf left, TSelf right);
 
-    /// <summary>Where a bit of <paramref name="b"/> is set that of <paramref name="c"/>, else that of <paramref name="d"/>.</summary>
+    /// <summary>Computes <c>(b AND c) OR (NOT b AND d)</c>.</summary>
     static abstract TSelf F(TSelf b, TSelf c, TSelf d);
 
-    /// <summary>The parity of the bits.</summary>
+    /// <summary>Computes <c>b XOR c XOR d</c>.</summary>
     static abstract TSelf H(TSelf b, TSelf c, TSelf d);
 
-    /// <summary><paramref name="c"/>, turned round where <paramref name="b"/> has a bit or <paramref name="d"/> has none.</summary>
+    /// <summary>Computes <c>c XOR (b OR NOT d)</c>.</summary>
     static abstract TSelf I(TSelf b, TSelf c, TSelf d);
 
     /// <summary>Rotates each word.</summary>

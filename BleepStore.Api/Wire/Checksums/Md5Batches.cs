@@ -4,16 +4,15 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Computes the MD5s of many bodies at once. One MD5 cannot be spread over a processor's vector, for each step waits for the one before; but as many
-/// as there are lanes take little longer than one. So when there are more bodies than processors, a piece waits a moment for company: to begin at once
-/// would keep a processor busy with few lanes while the other bodies wait for it. As long as each can have a processor of its own nobody waits.
+/// Hashes several bodies at once with SIMD. A single MD5 is inherently sequential, but one MD5 per lane takes little longer than one alone. When
+/// active bodies outnumber CPUs, buffers wait briefly to fill a batch; otherwise they are hashed immediately.
 /// </summary>
 internal sealed class Md5Batches
 {
-    /// <summary>How long a piece waits for others at most.</summary>
+    /// <summary>The maximum time to wait for a batch to fill.</summary>
     public static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>So many pieces do not wait after one that waited in vain: the other bodies are slow.</summary>
+    /// <summary>The number of buffers that bypass batching after a batch times out nearly empty, which indicates slow uploads.</summary>
     public const int AloneAfterLonelyWait = 64;
 
     private readonly Lock _lock = new();
@@ -39,30 +38,30 @@ internal sealed class Md5Batches
 
     private delegate void HashTogether(Span<Md5Digest> digests);
 
-    /// <summary>Those of the process, as wide as the processor.</summary>
+    /// <summary>The process-wide instance, which uses the widest vectors that the CPU supports.</summary>
     public static Md5Batches Shared { get; } =
         Vector512.IsHardwareAccelerated ? Of<SixteenLanes>(TimeProvider.System, Environment.ProcessorCount)
         : Avx2.IsSupported ? Of<EightLanes>(TimeProvider.System, Environment.ProcessorCount)
         : Of<OneLane>(TimeProvider.System, Environment.ProcessorCount);
 
-    /// <summary>Some of that width.</summary>
-    /// <param name="time">Ends the wait for others.</param>
-    /// <param name="processors">As many bodies are each hashed alone, and as many batches run at once.</param>
+    /// <summary>Creates an instance with the given vector width.</summary>
+    /// <param name="time">Provides the batch timer.</param>
+    /// <param name="processors">The maximum number of concurrent batches. Batching starts when active bodies exceed this count.</param>
     public static Md5Batches Of<TLanes>(TimeProvider time, int processors)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
         => new(TLanes.Count, TLanes.LeastWorthwhile, Hash<TLanes>, time, processors);
 
-    /// <summary>One more long body is being read.</summary>
+    /// <summary>Registers an active large body.</summary>
     public void Enter() => Interlocked.Increment(ref _bodies);
 
-    /// <summary>One of them has ended.</summary>
+    /// <summary>Unregisters an active large body.</summary>
     public void Leave() => Interlocked.Decrement(ref _bodies);
 
-    /// <summary>Whether the next piece is to be added, rather than hashed at once.</summary>
+    /// <summary>Returns true if the next buffer should be batched instead of hashed immediately.</summary>
     public bool IsWorthWaiting()
         => _lanes > 1 && Volatile.Read(ref _bodies) > _processors && (Volatile.Read(ref _alone) <= 0 || Interlocked.Decrement(ref _alone) < 0);
 
-    /// <summary>Has the waiting blocks of <paramref name="digest"/> hashed.</summary>
+    /// <summary>Queues the pending blocks of <paramref name="digest"/>.</summary>
     public void Add(Md5Digest digest)
     {
         lock (_lock)
@@ -151,7 +150,7 @@ internal sealed class Md5Batches
         }
     }
 
-    /// <summary>Hashes as many blocks of each as the shortest has.</summary>
+    /// <summary>Advances every digest by the smallest pending block count.</summary>
     private static unsafe void Hash<TLanes>(Span<Md5Digest> digests)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
     {
@@ -160,7 +159,7 @@ internal sealed class Md5Batches
         var count = int.MaxValue;
         for (var lane = 0; lane < TLanes.Count; lane++)
         {
-            // A lane to spare does what the last one does, and nobody asks for it.
+            // Unused lanes duplicate the last digest, and their results are discarded.
             var digest = digests[Math.Min(lane, digests.Length - 1)];
             blocks[lane] = digest.Next;
             count = Math.Min(count, digest.Blocks);
@@ -182,7 +181,7 @@ internal sealed class Md5Batches
         }
     }
 
-    /// <summary>Some that are hashed together, on a thread of the pool.</summary>
+    /// <summary>A thread pool work item that hashes one batch.</summary>
     private sealed class Batch(Md5Batches batches, Md5Digest[] digests) : IThreadPoolWorkItem
     {
         /// <inheritdoc/>

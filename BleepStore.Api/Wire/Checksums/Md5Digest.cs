@@ -5,16 +5,12 @@ using System.Threading.Tasks.Sources;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>
-/// The MD5 of one sequence of bytes (RFC 1321), which S3 wants of every object and part. Long pieces may be hashed together with those of others.
-/// Not thread safe.
-/// </summary>
+/// <summary>An incremental MD5 (RFC 1321) that can batch large buffers with other digests for SIMD hashing. Not thread-safe.</summary>
 internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposable
 {
-    /// <summary>Bytes of the result.</summary>
     public const int LengthBytes = 16;
 
-    /// <summary>Shorter pieces are hashed at once: to wait for others costs more.</summary>
+    /// <summary>Smaller buffers are hashed immediately because batching would cost more than it saves.</summary>
     private const int LeastShared = 16 * 1024;
 
     private readonly uint[] _state = Md5Rounds.InitialState.ToArray();
@@ -24,24 +20,23 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
     private MemoryHandle _pin;
     private ManualResetValueTaskSourceCore<bool> _hashed = new() { RunContinuationsAsynchronously = true };
 
-    /// <summary>Starts one that shares with all others of the process.</summary>
+    /// <summary>Creates a digest that uses the process-wide batcher.</summary>
     public Md5Digest()
         : this(Md5Batches.Shared)
     {
     }
 
-    /// <summary>While it waits for others: where its next block is.</summary>
+    /// <summary>A pointer to the next pending block, valid while queued.</summary>
     public unsafe byte* Next { get; private set; }
 
-    /// <summary>While it waits for others: how many blocks are still to be hashed.</summary>
+    /// <summary>The number of pending blocks, valid while queued.</summary>
     public int Blocks { get; private set; }
 
-    /// <summary>Its four words.</summary>
+    /// <summary>The four MD5 state words.</summary>
     public Span<uint> State => _state;
 
     private int Filled => (int)(_length % Md5Rounds.BlockBytes);
 
-    /// <summary>The MD5 of bytes at hand.</summary>
     public static byte[] Compute(ReadOnlySpan<byte> data)
     {
         using var digest = new Md5Digest();
@@ -49,7 +44,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
         return digest.Finish();
     }
 
-    /// <summary>Takes the next bytes.</summary>
+    /// <summary>Hashes data synchronously.</summary>
     public void Append(ReadOnlySpan<byte> data)
     {
         data = data[FillBlock(data)..];
@@ -57,7 +52,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
         KeepRest(data);
     }
 
-    /// <summary>Takes the next bytes, and hashes them beside those of others where there are some. They must stay as they are until it is done.</summary>
+    /// <summary>Hashes data, possibly in a batch. The buffer must not change until the task completes.</summary>
     public ValueTask AppendAsync(ReadOnlyMemory<byte> data)
     {
         if (data.Length < LeastShared)
@@ -80,7 +75,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
         return new ValueTask(this, _hashed.Version);
     }
 
-    /// <summary>Counts it among the long bodies, which the first long piece does too.</summary>
+    /// <summary>Registers this digest as an active large body. Called automatically for the first large buffer.</summary>
     public void Begin()
     {
         if (!_isCounted)
@@ -90,7 +85,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
         }
     }
 
-    /// <summary>The MD5 of all bytes taken. Called once.</summary>
+    /// <summary>Returns the hash. Call once.</summary>
     public byte[] Finish()
     {
         Leave();
@@ -110,21 +105,21 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
         return digest;
     }
 
-    /// <summary>So many blocks were hashed into <see cref="State"/>.</summary>
+    /// <summary>Advances past blocks that have been hashed into <see cref="State"/>.</summary>
     public unsafe void Advance(int blocks)
     {
         Next += (long)blocks * Md5Rounds.BlockBytes;
         Blocks -= blocks;
     }
 
-    /// <summary>Lets whoever appended go on, who may at once append more.</summary>
+    /// <summary>Completes the pending append. Its caller may append again immediately.</summary>
     public void Complete()
     {
         _pin.Dispose();
         _hashed.SetResult(true);
     }
 
-    /// <summary>Hashes what is left of its blocks.</summary>
+    /// <summary>Hashes the remaining blocks without SIMD.</summary>
     public unsafe void HashAlone()
     {
         var next = Next;
@@ -149,7 +144,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
     void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
         => _hashed.OnCompleted(continuation, state, token, flags);
 
-    // Returns how many bytes went into a block that others had begun.
+    // Fills the partial block from a previous append and returns the number of bytes consumed.
     private int FillBlock(ReadOnlySpan<byte> data)
     {
         if (Filled == 0)
@@ -186,7 +181,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
         Blocks = data.Length / Md5Rounds.BlockBytes;
     }
 
-    // A block that was begun and is not full takes all of the data, and nothing is left here.
+    // If an earlier partial block is still incomplete, FillBlock consumed all the data, so nothing is overwritten.
     private void KeepRest(ReadOnlySpan<byte> data)
     {
         data[(data.Length - (data.Length % Md5Rounds.BlockBytes))..].CopyTo(_tail);

@@ -7,7 +7,7 @@ using System.Runtime.Intrinsics.X86;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>One message at a time, on any processor.</summary>
+/// <summary>The portable scalar implementation.</summary>
 internal readonly struct OneLane(uint value) : IMd5Lanes<OneLane>
 {
     private readonly uint _value = value;
@@ -48,7 +48,7 @@ internal readonly struct OneLane(uint value) : IMd5Lanes<OneLane>
     public static OneLane RotateLeft(OneLane value, [ConstantExpected] byte bits) => new(BitOperations.RotateLeft(value._value, bits));
 }
 
-/// <summary>Eight messages at once, by AVX2.</summary>
+/// <summary>The eight-lane AVX2 implementation.</summary>
 internal readonly struct EightLanes(Vector256<uint> value) : IMd5Lanes<EightLanes>
 {
     private readonly Vector256<uint> _value = value;
@@ -68,7 +68,7 @@ internal readonly struct EightLanes(Vector256<uint> value) : IMd5Lanes<EightLane
     {
         for (var i = 0; i < 16; i += 4)
         {
-            // Each 128 bits hold four words of one message, and after the two steps one word of four messages.
+            // Transpose so that each 128-bit lane holds one word from four messages instead of four words from one.
             var (m0, m1, m2, m3) = (Load(blocks, i), Load(blocks + 1, i), Load(blocks + 2, i), Load(blocks + 3, i));
             var (low01, high01) = (Avx2.UnpackLow(m0, m1).AsUInt64(), Avx2.UnpackHigh(m0, m1).AsUInt64());
             var (low23, high23) = (Avx2.UnpackLow(m2, m3).AsUInt64(), Avx2.UnpackHigh(m2, m3).AsUInt64());
@@ -105,7 +105,7 @@ internal readonly struct EightLanes(Vector256<uint> value) : IMd5Lanes<EightLane
         => Vector256.Create(Vector128.Load((uint*)blocks[0] + word), Vector128.Load((uint*)blocks[4] + word));
 }
 
-/// <summary>Sixteen messages at once, by AVX-512.</summary>
+/// <summary>The 16-lane AVX-512 implementation.</summary>
 internal readonly struct SixteenLanes(Vector512<uint> value) : IMd5Lanes<SixteenLanes>
 {
     private readonly Vector512<uint> _value = value;
@@ -125,7 +125,7 @@ internal readonly struct SixteenLanes(Vector512<uint> value) : IMd5Lanes<Sixteen
     {
         for (var i = 0; i < 16; i += 4)
         {
-            // As with eight.
+            // The same transpose as in EightLanes.
             var (m0, m1, m2, m3) = (Load(blocks, i), Load(blocks + 1, i), Load(blocks + 2, i), Load(blocks + 3, i));
             var (low01, high01) = (Avx512F.UnpackLow(m0, m1).AsUInt64(), Avx512F.UnpackHigh(m0, m1).AsUInt64());
             var (low23, high23) = (Avx512F.UnpackLow(m2, m3).AsUInt64(), Avx512F.UnpackHigh(m2, m3).AsUInt64());

@@ -4,19 +4,17 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>The compression of MD5 (RFC 1321, section 3.4), written once for one message and for several at once.</summary>
+/// <summary>The MD5 compression function (RFC 1321, section 3.4), generic over the number of lanes.</summary>
 internal static class Md5Rounds
 {
-    /// <summary>Bytes of a block.</summary>
     public const int BlockBytes = 64;
 
-    /// <summary>Words of a state.</summary>
     public const int StateWords = 4;
 
     /// <summary>The state before the first block.</summary>
     public static ReadOnlySpan<uint> InitialState => [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476];
 
-    // The integer part of 2^32 times the sine of 1 to 64.
+    // floor(2^32 * abs(sin(i))) for i from 1 to 64.
     private static ReadOnlySpan<uint> Sines =>
     [
         0xd76aa478, 0xe8c7b756, 0x242070db, 0xc1bdceee, 0xf57c0faf, 0x4787c62a, 0xa8304613, 0xfd469501,
@@ -29,10 +27,10 @@ internal static class Md5Rounds
         0x6fa87e4f, 0xfe2ce6e0, 0xa3014314, 0x4e0811a1, 0xf7537e82, 0xbd3af235, 0x2ad7d2bb, 0xeb86d391,
     ];
 
-    /// <summary>Runs whole blocks into the states of as many messages as there are lanes.</summary>
-    /// <param name="state">Word by word, of each the lanes in their order.</param>
-    /// <param name="blocks">Where the next block of each message is; moved on.</param>
-    /// <param name="count">Blocks of each message.</param>
+    /// <summary>Processes complete blocks for one message per lane.</summary>
+    /// <param name="state">The state, indexed by <c>word * laneCount + lane</c>.</param>
+    /// <param name="blocks">A pointer to each message's next block. The pointers are advanced.</param>
+    /// <param name="count">The number of blocks per message.</param>
     public static unsafe void Run<TLanes>(Span<uint> state, byte** blocks, int count)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
     {
@@ -91,7 +89,7 @@ internal static class Md5Rounds
     private static TLanes Step<TLanes>(TLanes a, TLanes b, TLanes mixed, ref TLanes words, int word, int sine, [ConstantExpected] byte bits)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
     {
-        // What is known long before comes first, so that only one addition waits for the step before.
+        // Add the independent terms first so that only one addition depends on the previous step.
         var known = a + (Unsafe.Add(ref words, word & 15) + TLanes.Create(Unsafe.Add(ref MemoryMarshal.GetReference(Sines), sine)));
         return b + TLanes.RotateLeft(known + mixed, bits);
     }

@@ -2,24 +2,22 @@ using System.Globalization;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>
-/// Makes the checksum of a multipart object out of those of its parts, one part after the other, without reading a byte of them.
-/// </summary>
+/// <summary>Computes a multipart object's checksum from its part checksums without reading object data.</summary>
 internal sealed class MultipartChecksum(ChecksumAlgorithm algorithm, ChecksumType type) : IDisposable
 {
     private readonly RunningChecksum? _composite = type == ChecksumType.Composite ? RunningChecksum.Create(algorithm) : null;
     private readonly CrcPolynomial? _polynomial = type == ChecksumType.FullObject ? CrcChecksum.PolynomialOf(algorithm) : null;
 
-    // The CRC of no bytes at all is zero, so the first part needs no special case.
+    // The CRC of empty input is zero, so the first part needs no special case.
     private ulong _crc;
 
-    /// <summary>Parts taken so far: the N of a composite checksum.</summary>
+    /// <summary>The number of parts appended, which is the N in a composite checksum's suffix.</summary>
     public int PartCount { get; private set; }
 
-    /// <summary>Takes the next part in order of part number.</summary>
+    /// <summary>Appends the next part's checksum. Call in part number order.</summary>
     /// <param name="value">The part's checksum of the same algorithm, as stored.</param>
-    /// <param name="lengthBytes">The part's plain length.</param>
-    /// <exception cref="ArgumentException">The value is not of the algorithm's length.</exception>
+    /// <param name="lengthBytes">The part's plaintext length.</param>
+    /// <exception cref="ArgumentException">The checksum has the wrong length for the algorithm.</exception>
     public void Append(ReadOnlySpan<byte> value, long lengthBytes)
     {
         if (value.Length != algorithm.Info().LengthBytes)
@@ -42,9 +40,7 @@ internal sealed class MultipartChecksum(ChecksumAlgorithm algorithm, ChecksumTyp
     /// <summary>The object's checksum as stored, without the <c>-N</c>. Called once.</summary>
     public byte[] Finish() => _polynomial is null ? _composite!.Finish() : CrcChecksum.ToBytes(algorithm, _crc);
 
-    /// <summary>A stored checksum as clients see it.</summary>
-    /// <param name="value">The value as stored.</param>
-    /// <param name="type">Its type.</param>
+    /// <summary>Formats a stored checksum for a response.</summary>
     /// <param name="partCount">Number of parts; only read for a composite checksum.</param>
     public static string Format(ReadOnlySpan<byte> value, ChecksumType type, int partCount)
         => type == ChecksumType.FullObject

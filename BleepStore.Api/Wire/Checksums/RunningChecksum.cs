@@ -4,13 +4,11 @@ using System.Security.Cryptography;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>A checksum that grows with the bytes that pass. Not thread safe; used for one sequence of bytes.</summary>
+/// <summary>An incremental checksum. Not thread-safe or reusable.</summary>
 internal abstract class RunningChecksum : IDisposable
 {
-    /// <summary>Which checksum this is.</summary>
     public abstract ChecksumAlgorithm Algorithm { get; }
 
-    /// <summary>Starts a checksum.</summary>
     public static RunningChecksum Create(ChecksumAlgorithm algorithm) => algorithm switch
     {
         ChecksumAlgorithm.Sha1 => new HashChecksum(algorithm, HashAlgorithmName.SHA1),
@@ -23,7 +21,6 @@ internal abstract class RunningChecksum : IDisposable
         _ => new CrcChecksum(algorithm),
     };
 
-    /// <summary>The checksum of bytes at hand.</summary>
     public static byte[] Compute(ChecksumAlgorithm algorithm, ReadOnlySpan<byte> data)
     {
         using var checksum = Create(algorithm);
@@ -31,10 +28,9 @@ internal abstract class RunningChecksum : IDisposable
         return checksum.Finish();
     }
 
-    /// <summary>Takes the next bytes.</summary>
     public abstract void Append(ReadOnlySpan<byte> data);
 
-    /// <summary>The value, most significant byte first, as S3 encodes it in base64. Called once.</summary>
+    /// <summary>Returns the checksum in big-endian order. Call once.</summary>
     public abstract byte[] Finish();
 
     /// <inheritdoc/>
@@ -52,8 +48,8 @@ internal sealed class CrcChecksum(ChecksumAlgorithm algorithm) : RunningChecksum
     /// <inheritdoc/>
     public override ChecksumAlgorithm Algorithm => algorithm;
 
-    /// <summary>The CRC behind an algorithm.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The algorithm is no CRC.</exception>
+    /// <summary>Returns the polynomial of a CRC algorithm.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The algorithm is not a CRC.</exception>
     public static CrcPolynomial PolynomialOf(ChecksumAlgorithm algorithm) => algorithm switch
     {
         ChecksumAlgorithm.Crc32 => CrcPolynomial.Crc32,
@@ -62,7 +58,7 @@ internal sealed class CrcChecksum(ChecksumAlgorithm algorithm) : RunningChecksum
         _ => throw new ArgumentOutOfRangeException(nameof(algorithm), algorithm, "Not a CRC."),
     };
 
-    /// <summary>A CRC as the bytes that S3 encodes.</summary>
+    /// <summary>Converts a CRC to big-endian bytes.</summary>
     public static byte[] ToBytes(ChecksumAlgorithm algorithm, ulong crc)
     {
         Span<byte> eight = stackalloc byte[8];

@@ -11,7 +11,7 @@ internal static class BucketName
     private static readonly string[] ReservedStarts = ["xn--", "sthree-", "amzn-s3-demo-"];
     private static readonly string[] ReservedEnds = ["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"];
 
-    /// <summary>True for a name that a new bucket may have.</summary>
+    /// <summary>Returns true if the name is valid for a new bucket.</summary>
     public static bool IsValid(string name)
         => name.Length is >= 3 and <= 63
             && !name.AsSpan().ContainsAnyExcept(Allowed)
@@ -24,10 +24,9 @@ internal static class BucketName
             && !ReservedStarts.Any(start => name.StartsWith(start, StringComparison.Ordinal))
             && !ReservedEnds.Any(end => name.EndsWith(end, StringComparison.Ordinal));
 
-    /// <summary>The bucket's name as policies and answers write it.</summary>
     public static string ToArn(string name) => "arn:aws:s3:::" + name;
 
-    /// <summary>True for a name that some bucket of AWS, old ones included, could have: it is reported as absent, others as invalid.</summary>
+    /// <summary>Returns true if the name is valid under current or legacy AWS rules. Such names yield NoSuchBucket instead of InvalidBucketName.</summary>
     public static bool CouldExist(string name) => name.Length is >= 3 and <= 255 && !name.AsSpan().ContainsAnyExcept(OnceAllowed) && !IsAddress(name);
 
     private static bool IsAddress(string name) => name.Count(c => c == '.') == 3 && IPAddress.TryParse(name, out _);

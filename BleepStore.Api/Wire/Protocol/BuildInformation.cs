@@ -2,10 +2,10 @@ using System.Reflection;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Which build this is.</summary>
+/// <summary>Version information for this build.</summary>
 internal static class BuildInformation
 {
-    /// <summary>The version as released, without the commit.</summary>
+    /// <summary>The release version, without the commit hash.</summary>
     public static string Version { get; } =
         (typeof(BuildInformation).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0.0.0").Split('+')[0];
 }

@@ -4,12 +4,12 @@ using System.Text;
 namespace BleepStore.Api.Wire.Protocol;
 
 /// <summary>
-/// How S3 carries user metadata that is not plain ASCII: as encoded words of RFC 2047. See
+/// Encodes and decodes non-ASCII user metadata as RFC 2047 encoded words. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/UsingMetadata.html
 /// </summary>
 internal static class EncodedWords
 {
-    /// <summary>The text that a metadata value means: encoded words are decoded, everything else is itself.</summary>
+    /// <summary>Decodes any encoded words and leaves other text unchanged.</summary>
     public static string Decode(string value)
     {
         if (!value.Contains("=?", StringComparison.Ordinal))
@@ -31,7 +31,7 @@ internal static class EncodedWords
                 continue;
             }
 
-            // White space between two encoded words is part of neither.
+            // Whitespace between adjacent encoded words is ignored.
             var between = value.AsSpan(position, start - position);
             text.Append(afterWord && between.IsWhiteSpace() ? [] : between).Append(word);
             (position, afterWord) = (end, true);
@@ -41,8 +41,8 @@ internal static class EncodedWords
     }
 
     /// <summary>
-    /// A metadata value as a header carries it: itself where it is plain ASCII, else encoded words of at most 75 characters, with a space between them.
-    /// S3 chooses as javax.mail does: the readable form where plain characters are the majority, else Base64.
+    /// Encodes a value, if necessary, as space-separated words of at most 75 characters. Like S3 and javax.mail, uses Q encoding for mostly ASCII
+    /// text and Base64 otherwise.
     /// </summary>
     public static string Encode(string value)
     {
@@ -57,7 +57,7 @@ internal static class EncodedWords
         return words.ToString();
     }
 
-    // Line breaks count as plain, though no header can carry them.
+    // Line breaks must be encoded, but count as ASCII when choosing between Q and Base64.
     private static bool IsOther(char c) => c >= '\u007F' || (c < ' ' && c is not ('\t' or '\r' or '\n'));
 
     private static void AddWords(StringBuilder words, ReadOnlySpan<char> text, bool isQuoted)

@@ -2,6 +2,6 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Set on a request for which a trusted proxy says who asks: address, scheme and host of the request are then the client's.</summary>
-/// <param name="OtherHosts">Forms of the host that the client may have signed instead.</param>
+/// <summary>Marks a request whose client address, scheme and host came from a trusted proxy.</summary>
+/// <param name="OtherHosts">Alternate host values that the client may have signed.</param>
 internal sealed record ForwardedFeature(ImmutableArray<string> OtherHosts);

@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Reads and writes the dates of HTTP headers; sub-second parts do not exist there.</summary>
+/// <summary>Parses and formats HTTP dates, which have one-second resolution.</summary>
 internal static class HttpDate
 {
     private static readonly string[] Formats = ["dd MMM yyyy HH:mm:ss 'GMT'", "dd-MMM-yy HH:mm:ss 'GMT'", "ddd MMM d HH:mm:ss yyyy", "ddd MMM  d HH:mm:ss yyyy"];
 
-    /// <summary>The three forms of RFC 9110, section 5.6.7; null for anything else.</summary>
+    /// <summary>Parses the three formats in RFC 9110, section 5.6.7. Returns null for other input.</summary>
     public static DateTimeOffset? Parse(string? text)
         => text is not null
             && DateTimeOffset.TryParseExact(
@@ -15,10 +15,7 @@ internal static class HttpDate
                 ? time
                 : null;
 
-    /// <summary>
-    /// What follows the name of the weekday, which says nothing that the date does not say: clients that write it by hand get it wrong. Empty where
-    /// there is another word in its place.
-    /// </summary>
+    /// <summary>Strips the weekday, which is redundant and which some clients get wrong. Returns an empty span if the prefix is not a weekday.</summary>
     public static ReadOnlySpan<char> WithoutWeekday(ReadOnlySpan<char> text)
     {
         var comma = text.IndexOf(',');
@@ -41,6 +38,6 @@ internal static class HttpDate
 
     public static string Format(DateTimeOffset time) => time.ToUniversalTime().ToString("r", CultureInfo.InvariantCulture);
 
-    /// <summary>Cuts off what a header cannot carry, so that a time compares equal to what a client was told.</summary>
+    /// <summary>Removes fractional seconds so that a time can be compared with an HTTP date.</summary>
     public static DateTimeOffset TruncateToSecond(DateTimeOffset time) => new(time.UtcTicks - (time.UtcTicks % TimeSpan.TicksPerSecond), TimeSpan.Zero);
 }

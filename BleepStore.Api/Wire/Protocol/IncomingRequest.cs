@@ -4,7 +4,7 @@ using System.Net;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>A request as it was sent, parsed but not yet authenticated: what the verifier reads. Handlers never see it alone.</summary>
+/// <summary>A parsed request that has not been authenticated. Handlers receive it only after verification.</summary>
 internal sealed record IncomingRequest
 {
     /// <summary>HTTP method in upper case, as sent.</summary>
@@ -15,19 +15,19 @@ internal sealed record IncomingRequest
 
     public required S3Query Query { get; init; }
 
-    /// <summary>All headers, with those that a presigned link has in its query.</summary>
+    /// <summary>All headers, including those promoted from a presigned URL's query.</summary>
     public required IHeaderDictionary Headers { get; init; }
 
-    /// <summary>Names of the headers that were not sent, but stand in the query of a presigned link.</summary>
+    /// <summary>The names of headers promoted from a presigned URL's query.</summary>
     public IReadOnlySet<string> HeadersOfLink { get; init; } = FrozenSet<string>.Empty;
 
-    /// <summary>The host that the client asked, port included: the Host header, the <c>:authority</c> of HTTP/2, or what a trusted proxy says of them.</summary>
+    /// <summary>The requested host and port, from the Host header, HTTP/2 <c>:authority</c> or a trusted proxy.</summary>
     public required string Host { get; init; }
 
-    /// <summary>Other forms of that host that the client may have signed: a proxy can have changed it on the way.</summary>
+    /// <summary>Alternate host values that the client may have signed before a proxy rewrote the header.</summary>
     public ImmutableArray<string> OtherHosts { get; init; } = [];
 
-    /// <summary>Address of the client, behind trusted proxies; null where it is not known.</summary>
+    /// <summary>The client address after resolving trusted proxies, or null if unknown.</summary>
     public IPAddress? RemoteAddress { get; init; }
 
     /// <summary>True when the client's connection is encrypted.</summary>
@@ -42,10 +42,10 @@ internal sealed record IncomingRequest
     /// <summary>True when the bucket came from the host name (virtual-host style).</summary>
     public bool IsVirtualHostStyle { get; init; }
 
-    /// <summary>True when the host is that of a bucket's website: the answer is for a browser.</summary>
+    /// <summary>Whether the host is a bucket's website endpoint.</summary>
     public bool IsWebsite { get; init; }
 
-    /// <summary>Sixteen hex digits that stand in the answer and in every log line of the request.</summary>
+    /// <summary>The 16-digit hex ID included in the response and logs.</summary>
     public required string RequestId { get; init; }
 
     /// <summary>The raw body; read only through the verified body.</summary>
@@ -54,6 +54,6 @@ internal sealed record IncomingRequest
     /// <summary>Content-Length, null when chunked or absent.</summary>
     public required long? ContentLength { get; init; }
 
-    /// <summary>The header's only value, or null when absent. Several values are joined by commas, as HTTP defines.</summary>
+    /// <summary>Returns a header's value, or null if absent. Multiple values are joined with commas.</summary>
     public string? Header(string name) => Headers.TryGetValue(name, out var values) && values.Count > 0 ? values.ToString() : null;
 }

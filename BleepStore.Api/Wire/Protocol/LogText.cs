@@ -4,17 +4,17 @@ using System.Text;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Makes text of strangers safe to stand in a log line: it can neither end the line nor pose as another field, nor steer a terminal.</summary>
+/// <summary>Escapes untrusted text to prevent log injection and terminal control sequences.</summary>
 internal static class LogText
 {
-    // Controls, the field's own quote and escape characters, line separators, and marks that reverse or hide what follows.
+    // Control characters, quotes, backslashes, line separators, and bidirectional or zero-width marks.
     private static readonly SearchValues<char> Dangerous = SearchValues.Create(
     [
         .. Enumerable.Range(0, 0xA0).Select(code => (char)code).Where(char.IsControl),
         .. "\"\\\u2028\u2029\u200E\u200F\uFEFF\u202A\u202B\u202C\u202D\u202E\u2066\u2067\u2068\u2069",
     ]);
 
-    /// <summary>The text with what is dangerous as <c>\u000A</c>, cut at a length. Harmless text is returned as it is.</summary>
+    /// <summary>Escapes unsafe characters as <c>\uXXXX</c> and truncates long text.</summary>
     public static string Escape(string? text, int maxLength = 1024)
     {
         if (string.IsNullOrEmpty(text))

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Percent coding as S3 signs and lists it: unreserved characters stay, everything else becomes upper-case <c>%XX</c> of its UTF-8 bytes.</summary>
+/// <summary>Percent-encoding for S3 signatures and listings. All but unreserved characters become uppercase <c>%XX</c> UTF-8 bytes.</summary>
 internal static class PercentEncoding
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -11,7 +11,7 @@ internal static class PercentEncoding
     private static readonly SearchValues<char> UnreservedAndSlash = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~/");
 
     /// <summary>Decodes once, byte for byte, into well-formed UTF-8.</summary>
-    /// <exception cref="S3Exception">InvalidURI: a broken percent sequence, bytes that are not UTF-8, or characters that cannot stand in a request line.</exception>
+    /// <exception cref="S3Exception">InvalidURI: an escape is malformed, the result is not UTF-8, or a character is invalid in a request line.</exception>
     public static string Decode(ReadOnlySpan<char> text, bool plusIsSpace)
     {
         if (!text.ContainsAny('%', '+') && System.Text.Ascii.IsValid(text))
@@ -42,7 +42,7 @@ internal static class PercentEncoding
                 }
                 else
                 {
-                    // The request line is ISO 8859-1 to the server: a raw byte above 0x7F stands for itself.
+                    // The request line is treated as ISO 8859-1, so each character maps to one byte.
                     bytes[count++] = c <= 0xFF ? (byte)c : throw new S3Exception(S3Errors.InvalidURI);
                 }
             }
@@ -60,8 +60,7 @@ internal static class PercentEncoding
     }
 
     /// <summary>Encodes for a canonical query or an <c>encoding-type=url</c> listing.</summary>
-    /// <param name="text">Any well-formed text.</param>
-    /// <param name="keepSlash">True for paths and listed keys, where <c>/</c> stays.</param>
+    /// <param name="keepSlash">Leaves <c>/</c> unescaped, for paths and listed keys.</param>
     public static string Encode(string text, bool keepSlash)
     {
         if (!text.AsSpan().ContainsAnyExcept(keepSlash ? UnreservedAndSlash : Unreserved))

@@ -1,18 +1,14 @@
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>What IAM and STS answer when they refuse.</summary>
-/// <param name="Status">HTTP status code.</param>
+/// <summary>An IAM or STS error.</summary>
 /// <param name="Code">The error code that clients branch on.</param>
-/// <param name="Message">The sentence for humans.</param>
 internal sealed record QueryError(int Status, string Code, string Message)
 {
-    /// <summary>The same error with a more telling sentence.</summary>
+    /// <summary>Returns a copy with a more specific message.</summary>
     public QueryError Because(string message) => this with { Message = message };
 }
 
-/// <summary>
-/// The error table of IAM and STS: https://docs.aws.amazon.com/IAM/latest/APIReference/CommonErrors.html and the pages of their actions.
-/// </summary>
+/// <summary>The IAM and STS errors. See https://docs.aws.amazon.com/IAM/latest/APIReference/CommonErrors.html and each action's reference page.</summary>
 internal static class QueryErrors
 {
     public static readonly QueryError AccessDenied = new(403, "AccessDenied", "Access Denied");
@@ -43,7 +39,7 @@ internal static class QueryErrors
     public static readonly QueryError ValidationError = new(400, "ValidationError", "The input fails to satisfy the constraints of the action.");
 }
 
-/// <summary>Carries a <see cref="QueryError"/> out of a parser of parameters, or the authentication.</summary>
+/// <summary>Reports a <see cref="QueryError"/> from parameter parsing or authentication.</summary>
 internal sealed class QueryException(QueryError error, Exception? innerException = null) : Exception(error.Message, innerException)
 {
     public QueryError Error { get; } = error;

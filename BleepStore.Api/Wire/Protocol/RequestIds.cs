@@ -6,12 +6,12 @@ using System.Text;
 namespace BleepStore.Api.Wire.Protocol;
 
 /// <summary>
-/// Gives every request a number that no other of this process has and hardly one of another: a random start, then steps whose bits are mixed
-/// (SplitMix64). They name requests and guard nothing.
+/// Generates request IDs with a randomly seeded SplitMix64. IDs are unique within a process and unlikely to collide across processes. They are not
+/// suitable as secrets.
 /// </summary>
 internal sealed class RequestIds
 {
-    /// <summary>Characters of an id.</summary>
+    /// <summary>The length of an ID in characters.</summary>
     public const int Length = 16;
 
     private const ulong Step = 0x9E3779B97F4A7C15;

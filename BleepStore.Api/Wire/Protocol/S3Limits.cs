@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>All limits of the protocol, with AWS's numbers: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html</summary>
+/// <summary>S3 protocol limits: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html</summary>
 internal static class S3Limits
 {
     public const int MaxKeyBytes = 1024;

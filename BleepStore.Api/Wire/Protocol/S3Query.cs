@@ -5,16 +5,16 @@ namespace BleepStore.Api.Wire.Protocol;
 
 /// <summary>One parameter of the query string, decoded once.</summary>
 /// <param name="Name">Decoded name; case matters.</param>
-/// <param name="Value">Decoded value; empty where there is none.</param>
+/// <param name="Value">The decoded value, or empty if absent.</param>
 /// <param name="HasValue">False for <c>?acl</c>, true for <c>?acl=</c>.</param>
 internal readonly record struct QueryParameter(string Name, string Value, bool HasValue);
 
-/// <summary>The query string in the order it was sent, for routing, operations and signatures alike.</summary>
+/// <summary>A parsed query string that preserves parameter order.</summary>
 internal sealed class S3Query(ImmutableArray<QueryParameter> parameters)
 {
     public static readonly S3Query Empty = new([]);
 
-    // Names that come with most requests, so that reading one allocates nothing.
+    // Common parameter names, interned to avoid allocations.
     private static readonly FrozenSet<string>.AlternateLookup<ReadOnlySpan<char>> KnownNames = FrozenSet.ToFrozenSet(
     [
         "X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "X-Amz-Signature", "X-Amz-Content-Sha256", "x-id",
@@ -25,7 +25,7 @@ internal sealed class S3Query(ImmutableArray<QueryParameter> parameters)
     /// <summary>All parameters in the order sent, duplicates included.</summary>
     public ImmutableArray<QueryParameter> Parameters { get; } = parameters;
 
-    /// <summary>The query as it reads where <c>+</c> is a plus and no space; null where there is none in it.</summary>
+    /// <summary>The same query with <c>+</c> parsed as a literal plus, or null if it contains no plus sign.</summary>
     public S3Query? WithPlainPlus { get; private init; }
 
     /// <summary>The value of the first parameter of that name; null when absent.</summary>
@@ -47,7 +47,7 @@ internal sealed class S3Query(ImmutableArray<QueryParameter> parameters)
 
     public bool Contains(string name) => this[name] is not null;
 
-    /// <summary>Parses what follows the question mark. Percent-decodes once, <c>+</c> means a space.</summary>
+    /// <summary>Parses a query string without its leading question mark. Decodes once and treats <c>+</c> as a space.</summary>
     /// <exception cref="S3Exception">InvalidURI: a broken percent sequence or bytes that are not UTF-8.</exception>
     public static S3Query Parse(ReadOnlySpan<char> text)
     {

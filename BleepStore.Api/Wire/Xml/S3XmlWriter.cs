@@ -5,9 +5,8 @@ using System.Text;
 namespace BleepStore.Api.Wire.Xml;
 
 /// <summary>
-/// Writes an S3 document straight into UTF-8: elements and text, which is all that answers hold. A page of a listing has ten thousand elements, for
-/// which a general writer costs as much as reading them. The document grows in pieces, none of them large: what a page of a listing needs is never one
-/// large array, of which a pool would keep one of each size. Dispose returns them.
+/// A minimal UTF-8 XML writer. For a listing with 10,000 elements, XmlWriter would cost as much as the query. Output uses small pooled buffers so
+/// that the pool does not retain large arrays. Dispose returns them.
 /// </summary>
 internal sealed class S3XmlWriter : IDisposable
 {
@@ -17,7 +16,7 @@ internal sealed class S3XmlWriter : IDisposable
     private const int LongestNumber = 20;
     private const int LongestTime = 33;
 
-    // What XML 1.0 cannot carry as it is; what it cannot carry at all becomes a character reference all the same, as AWS sends it.
+    // Characters that need escaping. Like AWS, this writes character references even for characters that XML 1.0 forbids.
     private static readonly SearchValues<char> Special = SearchValues.Create(
         [.. "&<>\r\uFFFE\uFFFF", .. Enumerable.Range(0, ' ').Select(code => (char)code).Except(['\t', '\n', '\r'])]);
 
@@ -30,13 +29,11 @@ internal sealed class S3XmlWriter : IDisposable
 
     public S3XmlWriter() => _buffer = Rent(FirstPieceBytes);
 
-    /// <summary>What every document begins with.</summary>
     public static ReadOnlySpan<byte> Declaration => "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"u8;
 
-    /// <summary>Bytes of the document so far.</summary>
+    /// <summary>The number of bytes written.</summary>
     public int Length => _full.Sum(piece => piece.Length) + _length;
 
-    /// <summary>The document so far, as one array.</summary>
     public byte[] ToArray()
     {
         var bytes = new byte[Length];
@@ -51,7 +48,6 @@ internal sealed class S3XmlWriter : IDisposable
         return bytes;
     }
 
-    /// <summary>Copies the document.</summary>
     public void WriteTo(IBufferWriter<byte> output)
     {
         foreach (var piece in _full)
@@ -62,10 +58,10 @@ internal sealed class S3XmlWriter : IDisposable
         output.Write(_buffer.AsSpan(0, _length));
     }
 
-    /// <summary>Writes the declaration, for a document that goes out as it is.</summary>
+    /// <summary>Writes the XML declaration for a standalone document.</summary>
     public void StartDocument() => Append(Declaration);
 
-    /// <summary>Opens the root element of a success, in S3's namespace.</summary>
+    /// <summary>Opens a root element in the S3 namespace.</summary>
     public void StartS3(string root) => StartIn(S3Xml.Namespace, root);
 
     /// <summary>Opens a root element in a namespace.</summary>
@@ -140,7 +136,7 @@ internal sealed class S3XmlWriter : IDisposable
 
     public void Element(string name, bool value) => Element(name, value ? "true" : "false");
 
-    /// <summary>A time that the store took, as S3 shows it: ISO 8601, in whole seconds, so that it equals what a header says of the same moment.</summary>
+    /// <summary>Writes an ISO 8601 timestamp, truncated to seconds to match HTTP date headers.</summary>
     public void Element(string name, DateTimeOffset value)
     {
         var tag = StartElement(name);
@@ -188,7 +184,7 @@ internal sealed class S3XmlWriter : IDisposable
         _length = 0;
     }
 
-    /// <summary>Opens an element that holds text alone; returns where its name stands, so that its end need not encode it again.</summary>
+    /// <summary>Opens a text-only element and returns its encoded name for reuse in the end tag.</summary>
     private ReadOnlyMemory<byte> StartElement(string name)
     {
         CloseTag();
@@ -201,7 +197,7 @@ internal sealed class S3XmlWriter : IDisposable
         return tag;
     }
 
-    // The tag's piece is not given back before the end, so that it can be read although the document may have gone on in another one.
+    // Buffers are held until Dispose, so the name remains valid after the writer moves to a new buffer.
     private void EndElement(ReadOnlyMemory<byte> tag)
     {
         Reserve(tag.Length + "</>".Length);

@@ -3,25 +3,25 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Xml;
 
-/// <summary>Reads the values that configuration documents hold, and refuses what S3's schema refuses.</summary>
+/// <summary>Reads typed values from configuration XML and validates them as S3 does.</summary>
 internal static class XmlValues
 {
-    /// <summary>The refusal of a document that does not follow the schema.</summary>
+    /// <summary>Creates the error for a schema violation.</summary>
     public static S3Exception Malformed() => new(S3Errors.MalformedXML);
 
-    /// <summary>The refusal of a document whose values cannot be.</summary>
+    /// <summary>Creates the error for an invalid value.</summary>
     public static S3Exception Invalid(string message) => new(S3Errors.InvalidRequest.Because(message));
 
-    /// <summary>The child elements of a name, in order.</summary>
+    /// <summary>Returns the children with the given name, in order.</summary>
     public static IEnumerable<XmlNode> All(this XmlNode node, string name) => node.Children.Where(child => child.Name == name);
 
-    /// <summary>The texts of the child elements of a name, in order.</summary>
+    /// <summary>Returns the trimmed text of each child with the given name.</summary>
     public static ImmutableArray<string> Texts(this XmlNode node, string name) => [.. node.All(name).Select(child => child.Text.Trim())];
 
     /// <summary>The trimmed text of a child; null when absent.</summary>
     public static string? Word(this XmlNode node, string name) => node.ChildText(name)?.Trim();
 
-    /// <summary>One of a few words; null when absent.</summary>
+    /// <summary>Reads a value that must be one of <paramref name="words"/>. Returns null if absent.</summary>
     public static string? OneOf(this XmlNode node, string name, params ReadOnlySpan<string> words)
         => node.Word(name) is not { } word ? null : words.Contains(word) ? word : throw Malformed();
 
@@ -48,10 +48,8 @@ internal static class XmlValues
             : throw Malformed();
     }
 
-    /// <summary>A number of days or the like: 1 to the largest that S3 takes.</summary>
-    /// <param name="node">The parent.</param>
-    /// <param name="name">The element.</param>
-    /// <param name="action">What the message says it is of.</param>
+    /// <summary>Reads a positive 32-bit integer, such as a number of days. Returns null if absent.</summary>
+    /// <param name="action">The action name for the error message.</param>
     public static int? Positive(this XmlNode node, string name, string action)
         => node.Number(name) is not { } number ? null
             : number is >= 1 and <= int.MaxValue ? (int)number

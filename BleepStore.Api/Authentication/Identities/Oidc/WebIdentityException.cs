@@ -1,27 +1,27 @@
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>Why a token of a provider is not taken: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html</summary>
+/// <summary>Reasons for rejecting a web identity token: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html</summary>
 internal enum WebIdentityFault
 {
-    /// <summary>It is no token, not by that provider, or not for us.</summary>
+    /// <summary>The token is malformed or has an invalid signature, issuer or audience.</summary>
     Invalid,
 
-    /// <summary>Its time is over.</summary>
+    /// <summary>The token has expired.</summary>
     Expired,
 
-    /// <summary>The provider could not be asked for its keys.</summary>
+    /// <summary>The provider's signing keys could not be fetched.</summary>
     Unreachable,
 
-    /// <summary>It is right, but says what no session can have.</summary>
+    /// <summary>The token is valid, but its claims cannot be used for a session.</summary>
     Rejected,
 }
 
-/// <summary>A token of a provider that is not taken. The message is for its sender, the inner exception for the log.</summary>
+/// <summary>A web identity token was rejected. The message is returned to the client; the inner exception is only logged.</summary>
 internal sealed class WebIdentityException(WebIdentityFault fault, string message, Exception? innerException = null) : Exception(message, innerException)
 {
     public WebIdentityFault Fault { get; } = fault;
 
-    /// <summary>The provider's keys could not be had from what it answers.</summary>
+    /// <summary>Creates the error for a provider that returned no usable signing keys.</summary>
     public static WebIdentityException NoKeys(string reason, Exception? innerException = null) => new(
         WebIdentityFault.Invalid, $"Couldn't retrieve verification key from your identity provider: {reason}", innerException);
 }

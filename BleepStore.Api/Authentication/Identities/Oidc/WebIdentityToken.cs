@@ -6,7 +6,7 @@ using System.Text.Json;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>What a JSON Web Token says; whether it is true is for <see cref="WebIdentityTokens"/> to find out.</summary>
+/// <summary>A parsed but unverified JWT. <see cref="WebIdentityTokens"/> verifies it.</summary>
 internal sealed class WebIdentityToken
 {
     private static readonly JsonDocumentOptions Options = new() { AllowDuplicateProperties = false, MaxDepth = 16 };
@@ -22,20 +22,19 @@ internal sealed class WebIdentityToken
     /// <summary>The token as sent.</summary>
     public string Text { get; }
 
-    /// <summary>The key that it names; null when it names none.</summary>
+    /// <summary>The <c>kid</c> header, if present.</summary>
     public string? KeyId { get; }
 
-    /// <summary>URL of the provider that it says it is of.</summary>
+    /// <summary>The <c>iss</c> claim.</summary>
     public string Issuer { get; }
 
-    /// <summary>All that it says.</summary>
     public JsonElement.ObjectEnumerator Claims => _payload.EnumerateObject();
 
-    /// <summary>One thing that it says; null when it does not.</summary>
+    /// <summary>Returns a claim, or null if it is missing.</summary>
     public JsonElement? Find(string claim) => _payload.TryGetProperty(claim, out var value) ? value : null;
 
     /// <summary>Reads a token.</summary>
-    /// <exception cref="WebIdentityException">It is none, or does not say who made it.</exception>
+    /// <exception cref="WebIdentityException">The token is malformed or has no issuer.</exception>
     public static WebIdentityToken Parse(string text)
     {
         try
@@ -55,10 +54,9 @@ internal sealed class WebIdentityToken
         }
     }
 
-    /// <summary>Refuses a token that is not of this time.</summary>
-    /// <param name="now">This time.</param>
-    /// <param name="skew">How far the provider's clock may be off.</param>
-    /// <exception cref="WebIdentityException">It is too old or of the future, or does not say.</exception>
+    /// <summary>Validates the <c>exp</c>, <c>nbf</c> and <c>iat</c> claims.</summary>
+    /// <param name="skew">The allowed clock skew.</param>
+    /// <exception cref="WebIdentityException">The token has expired, is not yet valid, or has no expiration.</exception>
     public void CheckTime(DateTimeOffset now, TimeSpan skew)
     {
         var seconds = now.ToUnixTimeSeconds();
@@ -78,15 +76,15 @@ internal sealed class WebIdentityToken
         }
     }
 
-    /// <summary>All that the token says, as policies ask about it; <c>aud</c> is whom it was made out for.</summary>
-    /// <param name="clientIds">Audiences that the provider is registered with.</param>
-    /// <exception cref="WebIdentityException">It is made out for nobody of them, or does not say for whom or of whom it speaks.</exception>
+    /// <summary>Validates the audience and returns the claims for policy evaluation. <c>aud</c> contains only the matching client IDs.</summary>
+    /// <param name="clientIds">The provider's registered client IDs.</param>
+    /// <exception cref="WebIdentityException">No audience matches, or <c>aud</c> or <c>sub</c> is missing.</exception>
     public FrozenDictionary<string, ImmutableArray<string>> ClaimsFor(ImmutableArray<string> clientIds)
     {
         GetText("sub");
         var audiences = _payload.TryGetProperty("aud", out var aud) ? ValuesOf(aud) : throw Missing("aud");
 
-        // Who asked for the token is who it was made out for, where it says so.
+        // The authorized party (azp), if present, takes precedence over aud.
         ImmutableArray<string> asked = _payload.TryGetProperty("azp", out var azp) && ValuesOf(azp) is [{ Length: > 0 } party] ? [party] : audiences;
         var registered = asked.RemoveAll(audience => !clientIds.Contains(audience));
         return registered.IsEmpty

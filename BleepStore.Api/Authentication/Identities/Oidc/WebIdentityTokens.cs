@@ -6,25 +6,20 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>
-/// Verifies the tokens by which OpenID Connect providers vouch for somebody: https://openid.net/specs/openid-connect-core-1_0.html#IDTokenValidation.
-/// Safe for concurrent use.
-/// </summary>
+/// <summary>Validates OpenID Connect ID tokens (https://openid.net/specs/openid-connect-core-1_0.html#IDTokenValidation). Thread-safe.</summary>
 internal sealed class WebIdentityTokens(ProviderDocuments documents, TimeProvider time)
 {
-    // Far more than there are providers; who registers and deletes them all day empties it.
+    // Bounds the cache when providers are repeatedly created and deleted. It is cleared when full.
     private const int MaxProviders = 1000;
 
-    /// <summary>How far clocks may be apart: https://docs.aws.amazon.com/IAM/latest/UserGuide/id_roles_providers_oidc.html</summary>
+    /// <summary>The allowed clock skew: https://docs.aws.amazon.com/IAM/latest/UserGuide/id_roles_providers_oidc.html</summary>
     private static readonly TimeSpan Skew = TimeSpan.FromMinutes(5);
 
     private readonly ConcurrentDictionary<string, ProviderKeys> _keys = new(StringComparer.Ordinal);
 
-    /// <summary>Whom a token vouches for.</summary>
-    /// <param name="token">The token, read.</param>
-    /// <param name="registration">The provider that it says it is of, as an account registered it.</param>
-    /// <param name="cancellationToken">Ends the waiting for keys.</param>
-    /// <exception cref="WebIdentityException">It is not by that provider, not for us, or not of this time.</exception>
+    /// <summary>Verifies a token and returns its identity.</summary>
+    /// <param name="registration">The registered provider that matches the token's issuer.</param>
+    /// <exception cref="WebIdentityException">The token's signature, audience or lifetime is invalid.</exception>
     public async ValueTask<WebIdentity> VerifyAsync(WebIdentityToken token, IdentityRecord registration, CancellationToken cancellationToken)
     {
         var provider = registration.Provider!;
@@ -45,17 +40,17 @@ internal sealed class WebIdentityTokens(ProviderDocuments documents, TimeProvide
             _keys.Clear();
         }
 
-        // Whoever registers other thumbprints means other servers.
+        // Include the thumbprints so that changing them invalidates the cached keys.
         var key = string.Join('\n', [accountId, provider.Url, .. provider.Thumbprints]);
         return _keys.GetOrAdd(key, _ => new ProviderKeys(async () => Signatures.ReadKeys(await documents.FetchKeySetAsync(accountId, provider)), time));
     }
 
-    /// <summary>What the library does; loaded with the first token.</summary>
+    /// <summary>Isolates the JWT library so that it is loaded only on first use.</summary>
     private static class Signatures
     {
         private static readonly JsonWebTokenHandler Handler = new() { MapInboundClaims = false };
 
-        /// <summary>The algorithms of AWS, and PS256. Nothing that a secret both makes and checks: a published key would be one.</summary>
+        /// <summary>The algorithms that AWS supports, plus PS256. HMAC is excluded because a public key could be used as its secret.</summary>
         private static readonly string[] Algorithms =
         [
             SecurityAlgorithms.RsaSha256, SecurityAlgorithms.RsaSha384, SecurityAlgorithms.RsaSha512, SecurityAlgorithms.RsaSsaPssSha256,
@@ -82,7 +77,7 @@ internal sealed class WebIdentityTokens(ProviderDocuments documents, TimeProvide
                 RequireSignedTokens = true,
                 TryAllIssuerSigningKeys = true,
 
-                // What the token says is read and judged by its own class.
+                // WebIdentityToken validates the claims.
                 ValidateIssuer = false,
                 ValidateAudience = false,
                 ValidateLifetime = false,
