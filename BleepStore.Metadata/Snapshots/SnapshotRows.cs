@@ -5,18 +5,18 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Snapshots;
 
 /// <summary>
-/// Reads everything that users can miss out of a store that does not change (see <see cref="IMetadataStore.OpenSnapshotAsync"/>), in an order that
-/// is the same for the same records. <see cref="Commands.RestoreRows"/> puts the rows into an empty store of any engine.
+/// Reads all user-visible state from a snapshot (see <see cref="IMetadataStore.OpenSnapshotAsync"/>) in a deterministic order.
+/// <see cref="Commands.RestoreRows"/> loads the rows into an empty store of any engine.
 /// </summary>
 /// <remarks>
-/// Left out is what a restored store makes anew or has no use for: counters, owners and backends of blobs, garbage, boots, events that wait, the
-/// place of the lifecycle pass, and the answers that are remembered for clients who ask again, but for those of objects made from parts.
+/// Omits state that a restored store rebuilds or does not need: counters, blob owners, backend counts, garbage, boots, pending events, the lifecycle
+/// checkpoint, and idempotency records other than those of completed uploads.
 /// </remarks>
 public static class SnapshotRows
 {
     private const int PageSize = 500;
 
-    /// <summary>All rows of the snapshot; an upload comes before its parts, and the numbers come last.</summary>
+    /// <summary>Reads all rows. Each upload precedes its parts, and <see cref="SnapshotNumbers"/> comes last.</summary>
     public static async IAsyncEnumerable<SnapshotRow> ReadAsync(IMetadataStore snapshot, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var row in ReadIdentitiesAsync(snapshot, cancellationToken))
@@ -44,7 +44,7 @@ public static class SnapshotRows
         yield return new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(lastOrder, lastBucketId));
     }
 
-    /// <summary>The rows of keys, credentials, accounts and identities alone.</summary>
+    /// <summary>Reads only the store key, credential, account and identity rows.</summary>
     public static async IAsyncEnumerable<SnapshotRow> ReadIdentitiesAsync(IMetadataStore snapshot, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         foreach (var key in await snapshot.ListStoreKeysAsync(cancellationToken))
@@ -134,7 +134,7 @@ public static class SnapshotRows
         while (key is not null);
     }
 
-    /// <summary>The parts that an object is made of. Those that its maker did not list are garbage.</summary>
+    /// <summary>Reads a completed upload's manifest, parts and result. Parts that are not in the manifest are garbage and are skipped.</summary>
     private static async IAsyncEnumerable<SnapshotRow> ReadCompletedAsync(
         IMetadataStore snapshot, string uploadId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -175,7 +175,7 @@ public static class SnapshotRows
                     parts.Add(part with { BucketId = bucketId, Key = record.Key });
                 }
 
-                // The last one tells when something last happened to the upload.
+                // Sort by time, because the last part restored sets the upload's last activity time.
                 foreach (var part in parts.OrderBy(part => ((PartRecord)part.Record).LastModified))
                 {
                     yield return part;
@@ -199,7 +199,7 @@ public static class SnapshotRows
         }
     }
 
-    // A row that is gone is damage, which whoever reads the object is told of: there and in a restored store alike.
+    // A missing body is corruption. It is reported when the object is read, in both the original and the restored store.
     private static async ValueTask<ReadOnlyMemory<byte>> ReadInlineAsync(
         IMetadataStore snapshot, System.Collections.Immutable.ImmutableArray<Segment> segments, CancellationToken cancellationToken)
         => segments.FirstOrDefault(segment => segment.Kind == SegmentKind.Inline) is { } inline

@@ -2,10 +2,10 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The prepared statements of one connection to a file that has copies of a shared database's rows.</summary>
+/// <summary>Prepared statements for a local SQLite copy of a shared database's rows.</summary>
 internal sealed class RowQueries(SqliteDatabase database) : ISqliteQueries
 {
-    /// <summary>The table of the rows. Values lie in the order in which they came, so that few pages are written for many of them.</summary>
+    /// <summary>The rows table. Values are stored in insertion order so that bulk writes touch few pages.</summary>
     public const string Schema = "CREATE TABLE rows (id INTEGER PRIMARY KEY, k BLOB NOT NULL UNIQUE, v BLOB NOT NULL);";
 
     private readonly SqliteStatement _put = database.Prepare("INSERT INTO rows (k, v) VALUES (?, ?) ON CONFLICT (k) DO UPDATE SET v = excluded.v");

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// Fills a file with random bytes, on a thread of its own and in small steps. The file begins with its own number on the file system, so that a
-/// copy, which may share its room with the original, is known for one.
+/// Gradually fills a file with random bytes on a background thread. The file starts with its own inode number so that a copy, which may share blocks
+/// with the original, can be detected.
 /// </summary>
 internal sealed class SpaceFiller : IDisposable
 {
@@ -24,7 +24,7 @@ internal sealed class SpaceFiller : IDisposable
         _thread = new Thread(Run) { IsBackground = true, Name = "space reserve" };
     }
 
-    /// <summary>True when a file was filled here, to its end, and occupies what it holds.</summary>
+    /// <summary>Returns whether the file is completely filled, fully allocated and not a copy.</summary>
     public static bool IsFilled(string path, long sizeBytes)
     {
         var file = new FileInfo(path);
@@ -43,7 +43,7 @@ internal sealed class SpaceFiller : IDisposable
         return RandomAccess.Read(opened, mark, 0) == mark.Length && BinaryPrimitives.ReadUInt64LittleEndian(mark) == inode && allocated >= sizeBytes;
     }
 
-    /// <summary>Begins to fill an existing file.</summary>
+    /// <summary>Starts filling an existing file.</summary>
     public static SpaceFiller Start(string path, long sizeBytes)
     {
         var filler = new SpaceFiller(path, sizeBytes);
@@ -51,10 +51,10 @@ internal sealed class SpaceFiller : IDisposable
         return filler;
     }
 
-    /// <summary>Waits for its end.</summary>
+    /// <summary>Blocks until filling ends.</summary>
     public void Wait() => _thread.Join();
 
-    /// <summary>Ends it where it is.</summary>
+    /// <summary>Stops filling and waits for the thread to exit.</summary>
     public void Dispose()
     {
         _stop.Set();
@@ -83,7 +83,7 @@ internal sealed class SpaceFiller : IDisposable
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or MetadataUnavailableException)
         {
-            // What there is of it stays, and the next start tries again: a shortage is met by whoever has to write.
+            // Keep the partial file and retry at the next startup. Writers handle a full disk themselves.
         }
     }
 }

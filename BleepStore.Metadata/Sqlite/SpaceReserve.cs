@@ -3,29 +3,28 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// A file that holds room on a file system until there is none left: giving it up lets deletes run on a full disk. Its room is preallocated at
-/// once, and then filled with random bytes beside the requests: a file system that compresses, leaves out zeros or cannot preallocate keeps room
-/// for nothing else, and neither does a copy.
+/// A ballast file that is deleted when the disk fills up, so that delete commands can still commit. It is preallocated and then filled with random
+/// bytes in the background, because compression, sparse files and shared blocks can otherwise leave no space reserved.
 /// </summary>
 /// <param name="directory">Directory of the database.</param>
-/// <param name="sizeBytes">Its size; 0 for no reserve.</param>
-/// <param name="measureFreeBytes">Measures the room on the file system; null to ask the system.</param>
+/// <param name="sizeBytes">The reserve size, or 0 to disable it.</param>
+/// <param name="measureFreeBytes">Overrides the free space measurement, for tests.</param>
 internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>? measureFreeBytes = null) : IDisposable
 {
     private readonly string _path = Path.Combine(directory, "reserve");
     private SpaceFiller? _filler;
     private volatile bool _isMissing;
 
-    /// <summary>True when a reserve is wanted but there is no room for it: only commands that free bytes may run.</summary>
+    /// <summary>Whether the reserve is released for lack of space. In this state, only commands that free space may run.</summary>
     public bool IsMissing => _isMissing;
 
-    /// <summary>Bytes that the reserve takes back before anything may be added; 0 while it stands.</summary>
+    /// <summary>The space needed to restore the reserve, or 0 if it exists.</summary>
     public long OwedBytes => _isMissing ? sizeBytes : 0;
 
     /// <summary>Bytes free on the file system.</summary>
     public long FreeBytes => measureFreeBytes?.Invoke() ?? new DriveInfo(directory).AvailableFreeSpace;
 
-    /// <summary>At a start: makes the reserve where it is missing, and anew where it is one in name only, if there is room.</summary>
+    /// <summary>Validates the reserve at startup and recreates it, space permitting, if it is missing or not fully allocated.</summary>
     public void Renew()
     {
         if (sizeBytes > 0 && File.Exists(_path) && !SpaceFiller.IsFilled(_path, sizeBytes))
@@ -33,7 +32,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
             var (_, allocated) = FileCalls.Measure(_path) ?? (0, sizeBytes);
             if (allocated >= sizeBytes)
             {
-                // Its room is there, its bytes are not yet: on a full disk it must not be given up for others to take.
+                // Allocated but not yet filled. Fill it in place, since another process could take the space if the file were deleted.
                 _filler = SpaceFiller.Start(_path, sizeBytes);
                 return;
             }
@@ -44,7 +43,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
         TryRestore();
     }
 
-    /// <summary>Makes the reserve where it is missing and there is room; true when it stands.</summary>
+    /// <summary>Creates the reserve if it is missing and space allows. Returns whether it is in place.</summary>
     public bool TryRestore()
     {
         if (sizeBytes == 0 || File.Exists(_path))
@@ -57,7 +56,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
         return !_isMissing;
     }
 
-    /// <summary>Gives the reserve up; true when that made room.</summary>
+    /// <summary>Deletes the reserve. Returns whether that freed any space.</summary>
     public bool Release()
     {
         _isMissing = sizeBytes > 0;
@@ -71,10 +70,10 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
         return true;
     }
 
-    /// <summary>Waits until its bytes are written, or cannot be.</summary>
+    /// <summary>Blocks until filling completes or fails.</summary>
     internal void WaitUntilFilled() => _filler?.Wait();
 
-    /// <summary>Ends the filling; the next start goes on with it.</summary>
+    /// <summary>Stops filling. It restarts at the next startup.</summary>
     public void Dispose()
     {
         _filler?.Dispose();
@@ -83,7 +82,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
 
     private bool TryCreate()
     {
-        // Renamed when it holds its room, so that a file of that name always does.
+        // Rename after preallocating, so that a file with the final name always has its space.
         var unfinished = _path + ".new";
         try
         {

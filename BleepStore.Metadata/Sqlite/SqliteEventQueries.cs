@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The prepared queries for events that wait or were given up, of one connection.</summary>
+/// <summary>Per-connection prepared queries for the outbox and dead letters.</summary>
 internal sealed class SqliteEventQueries(SqliteDatabase database)
 {
     private readonly SqliteStatement _events =

@@ -1,14 +1,14 @@
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The numbers of the one meta row.</summary>
+/// <summary>The counters stored in the single row of the meta table.</summary>
 /// <param name="Sequence">Sequence of the last command that wrote.</param>
-/// <param name="LastOrder">Last order given.</param>
-/// <param name="LastBucketId">Last bucket id given.</param>
+/// <param name="LastOrder">The last order allocated.</param>
+/// <param name="LastBucketId">The last bucket id allocated.</param>
 internal readonly record struct SqliteMeta(long Sequence, long LastOrder, long LastBucketId)
 {
     /// <summary>Events in the outbox.</summary>
     public long Events { get; init; }
 
-    /// <summary>Events that were given up.</summary>
+    /// <summary>Events in the dead-letter queue.</summary>
     public long DeadLetters { get; init; }
 }

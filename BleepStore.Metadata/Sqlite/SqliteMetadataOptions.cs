@@ -1,49 +1,46 @@
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Where the engine <c>sqlite</c> keeps its files, and its bounds.</summary>
+/// <summary>File locations and limits for the <c>sqlite</c> metadata engine.</summary>
 public sealed record SqliteMetadataOptions
 {
     internal const long DefaultReserveBytes = 64L << 20;
 
-    /// <summary>Directory of the database, its journal, lock and reserve; made with mode 0700 where it is missing.</summary>
+    /// <summary>The directory for the database, WAL, lock file and space reserve. Created with mode 0700 if missing.</summary>
     public required string Path { get; init; }
 
     /// <summary>Name of the database file in that directory.</summary>
     public string FileName { get; init; } = "metadata.db";
 
-    /// <summary>The id that a new store gets, 32 hex digits: of one that is restored, its own; null for a random one.</summary>
+    /// <summary>The id for a new store (32 hex digits), or null for a random id. A restore passes the original id.</summary>
     public string? NewStoreId { get; init; }
 
-    /// <summary>Commands that may wait; one more is refused with <see cref="MetadataBusyException"/>.</summary>
+    /// <summary>The maximum number of queued commands. Further commands fail with <see cref="MetadataBusyException"/>.</summary>
     public int QueueLimit { get; init; } = 8192;
 
-    /// <summary>Estimated bytes of commands that may wait.</summary>
+    /// <summary>The maximum estimated size of all queued commands.</summary>
     public long QueueBytesLimit { get; init; } = 64L << 20;
 
-    /// <summary>Size in bytes of the file that is given up at the first out-of-space error so that deletes still run; 0 for none.</summary>
+    /// <summary>The size of the reserve file, which is released when the disk fills up so that deletes can run. 0 disables it.</summary>
     public long ReserveBytes { get; init; } = DefaultReserveBytes;
 
-    /// <summary>Bytes of journal after which it is folded into the database; also what the journal file keeps between folds.</summary>
+    /// <summary>The WAL size that triggers a checkpoint, and the size that the WAL file retains between checkpoints.</summary>
     public long JournalSoftLimitBytes { get; init; } = 8L << 20;
 
-    /// <summary>
-    /// How long commands are applied before those that are get committed and the others wait for the next transaction: what one command waits for
-    /// the work of others.
-    /// </summary>
+    /// <summary>The maximum time spent applying commands before a batch is committed. This limits the latency that batching adds.</summary>
     public TimeSpan BatchTime { get; init; } = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Measures that time, so that a test can decide how long a command takes.</summary>
+    /// <summary>The clock for <see cref="BatchTime"/>, replaceable in tests.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// True to open a store that exists for looking at it alone: nothing but the lock is written, every command is refused. A store whose
-    /// process was killed is read with its journal, which stays as it is.
+    /// True to open an existing store read-only. Only the lock file is written, and all commands are rejected. A WAL left by a crash is read but not
+    /// modified.
     /// </summary>
     public bool IsReadOnly { get; init; }
 
-    /// <summary>Bound on the database file in pages, so that a test can fill it; 0 for none.</summary>
+    /// <summary>The database size limit in pages, for simulating a full disk in tests. 0 means no limit.</summary>
     internal long MaxPageCount { get; init; }
 
-    /// <summary>Says how much room the file system has, so that a test can take it away; null to ask the system.</summary>
+    /// <summary>Overrides the free space measurement, for tests.</summary>
     internal Func<long>? MeasureFreeBytes { get; init; }
 }

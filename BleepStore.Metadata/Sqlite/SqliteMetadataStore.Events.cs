@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Queries for events that wait and for those that were given up.</summary>
+/// <summary>The queries for the outbox and dead letters.</summary>
 public sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The query for how far lifecycle rules have come.</summary>
+/// <summary>The query for the lifecycle checkpoint.</summary>
 public sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>

@@ -2,10 +2,7 @@ using BleepStore.Metadata.Engines;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>
-/// A snapshot is a read transaction that stays open: SQLite shows it one state while the journal takes what others commit. Until it ends, the
-/// journal grows by what is written.
-/// </summary>
+/// <summary>Implements snapshots as long-lived read transactions. Writes continue, but the WAL grows until the snapshot is disposed.</summary>
 public sealed partial class SqliteMetadataStore
 {
     private readonly SqliteMetadataStore? _snapshotOf;
@@ -14,7 +11,7 @@ public sealed partial class SqliteMetadataStore
     {
         (_path, _reserve, StoreId) = (live._path, live._reserve, live.StoreId);
         _queue = new CommandQueue(limit: 0, bytesLimit: 0);
-        _queue.Close(new MetadataUnavailableException("A snapshot of the metadata does not change.", outcomeUnknown: false));
+        _queue.Close(new MetadataUnavailableException("A metadata snapshot is read-only.", outcomeUnknown: false));
         _readers = new SqliteReaders<SqliteQueries>(_path, static database => new SqliteQueries(database), isReadOnly: live._writer is null, isFrozen: true);
         _snapshotOf = live;
         live._writer?.CountSnapshots(1);
@@ -27,7 +24,7 @@ public sealed partial class SqliteMetadataStore
         var snapshot = new SqliteMetadataStore(this);
         try
         {
-            // The first query chooses the state.
+            // The first read fixes the transaction's point in time.
             snapshot._sequenceWhenOpened = await snapshot.ReadAsync(0, static (queries, _) => queries.Database.QueryInt64("SELECT sequence FROM meta WHERE id = 1"), cancellationToken);
             return snapshot;
         }

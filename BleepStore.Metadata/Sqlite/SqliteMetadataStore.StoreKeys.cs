@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The queries for keys of the store.</summary>
+/// <summary>The query for store encryption keys.</summary>
 public sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>

@@ -4,9 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>
-/// The prepared queries of one connection, for readers and for the writer's transaction alike. Each ends its read before it returns.
-/// </summary>
+/// <summary>Per-connection prepared queries, used by both readers and the writer. Each query resets its statement before returning.</summary>
 internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
 {
     private readonly SqliteStatement _begin = database.Prepare("SAVEPOINT one_state");
@@ -73,12 +71,12 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
 
     public SqliteDatabase Database => database;
 
-    /// <summary>The queries for accounts and who belongs to them.</summary>
+    /// <summary>The queries for accounts and identities.</summary>
     public SqliteIdentityQueries Identities { get; } = new(database);
 
     public SqliteEventQueries Events { get; } = new(database);
 
-    /// <summary>The queries of noncurrent versions and delete markers.</summary>
+    /// <summary>The queries for noncurrent versions and delete markers.</summary>
     public SqliteVersionQueries Versions { get; } = new(database);
 
     public BucketRecord? FindBucket(string name) => _bucket.Bind(name).First(row => BucketRecordEncoding.Decode(row.Bytes(0)));
@@ -120,7 +118,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
         }
     }
 
-    /// <summary>An object and its inline bytes of the same state.</summary>
+    /// <summary>Finds an object and its inline body in one consistent read.</summary>
     public ObjectWithBody? FindObjectWithBody(long bucketId, string key)
     {
         _object.Bind(bucketId).BindKey(key);
@@ -131,7 +129,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
                 return null;
             }
 
-            // The first read is not ended before the second, so that both see one state.
+            // Keep the first statement open so that both reads use the same snapshot.
             var record = ObjectRecordEncoding.Decode(_object.Bytes(0), key);
             return new ObjectWithBody(record, record.InlineSegment is { } segment ? FindInlineBody(segment.BlobId) : null);
         }
@@ -155,7 +153,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     public ObjectRecord? FindVersion(long bucketId, string key, string versionId)
         => OneState(() => FindAnyVersion(bucketId, key, versionId));
 
-    /// <summary>The same with its inline bytes.</summary>
+    /// <summary>Finds a version and its inline body in one consistent read.</summary>
     public ObjectWithBody? FindVersionWithBody(long bucketId, string key, string versionId)
         => OneState<ObjectWithBody?>(() => FindAnyVersion(bucketId, key, versionId) is not { } version ? null
             : new ObjectWithBody(version, version.InlineSegment is { } segment ? FindInlineBody(segment.BlobId) : null));
@@ -278,7 +276,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
             row.Int32(5))
         { Backend = row.Text(6) };
 
-    /// <summary>Runs a read of several seeks against one state of the store: by a savepoint, since a snapshot's connection is in a transaction.</summary>
+    /// <summary>Runs several reads against one snapshot. Uses a savepoint because the connection may already be in a transaction.</summary>
     private T OneState<T>(Func<T> read, params ReadOnlySpan<SqliteStatement> rows)
     {
         _begin.Run();
@@ -298,7 +296,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     }
 }
 
-/// <summary>Walks the rows of one bucket by a statement that begins at a key.</summary>
+/// <summary>A cursor over a bucket's rows that seeks by rebinding a range query.</summary>
 internal sealed class SqliteCursor<TRecord>(
     SqliteStatement rows, long bucketId, bool hasUploadId, Func<SqliteStatement, string, TRecord> read)
     : IKeyCursor<TRecord>

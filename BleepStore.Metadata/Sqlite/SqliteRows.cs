@@ -136,7 +136,7 @@ internal sealed class SqliteRows(SqliteDatabase database)
 
     public SqliteStatement PutBoot { get; } = database.Prepare("INSERT OR REPLACE INTO boots (node, boot, swept) VALUES (?, ?, ?)");
 
-    /// <summary>The numbers of the meta row.</summary>
+    /// <summary>Reads the counters from the meta table.</summary>
     public SqliteMeta ReadMeta()
     {
         using var statement = new SqliteStatement(database, "SELECT sequence, last_order, last_bucket_id, events, dead_letters FROM meta WHERE id = 1");

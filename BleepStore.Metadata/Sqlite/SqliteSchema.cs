@@ -4,7 +4,7 @@ using SQLitePCL;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The tables of the engine, made once; refuses files that are not ours or that a newer release wrote.</summary>
+/// <summary>Creates, validates and migrates the database schema.</summary>
 internal static class SqliteSchema
 {
     /// <summary>The format this release writes, in <c>user_version</c>.</summary>
@@ -13,10 +13,10 @@ internal static class SqliteSchema
     /// <summary>"BLPS", in <c>application_id</c>.</summary>
     public const int ApplicationId = 0x424C5053;
 
-    /// <summary>What has to be said before the first table of a new file.</summary>
+    /// <summary>Settings that must be applied before the first table is created.</summary>
     private const string NewFilePragmas = "PRAGMA auto_vacuum=INCREMENTAL;";
 
-    /// <summary>The tables of format 1: a new file is made of them and of every migration, so that both ways lead to the same.</summary>
+    /// <summary>The format 1 schema. A new database runs this and then every migration, so new and upgraded databases are identical.</summary>
     private const string Tables = """
         CREATE TABLE meta (
             id INTEGER PRIMARY KEY CHECK (id = 1), store_id TEXT NOT NULL, release TEXT NOT NULL,
@@ -61,7 +61,7 @@ internal static class SqliteSchema
         CREATE TABLE boots (node INTEGER NOT NULL, boot INTEGER NOT NULL, swept INTEGER NOT NULL, PRIMARY KEY (node, boot)) WITHOUT ROWID;
         """;
 
-    /// <summary>What leads from each format to the next, beginning with that from 1 to 2. Append only.</summary>
+    /// <summary>The migrations in order, starting with format 1 to 2. Append only.</summary>
     private static readonly string[] Migrations =
     [
         """
@@ -81,8 +81,8 @@ internal static class SqliteSchema
         "CREATE TABLE properties (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;",
     ];
 
-    /// <summary>Makes the tables of a new file, or checks that an old one can be read and brings it to this format.</summary>
-    /// <exception cref="MetadataFormatException">The file is foreign or newer; the sentence says which.</exception>
+    /// <summary>Creates the schema in a new database, or validates and migrates an existing one.</summary>
+    /// <exception cref="MetadataFormatException">The file is not a BleepStore database or is from a newer release.</exception>
     public static void Ensure(SqliteDatabase database, string path, string? newStoreId = null)
     {
         try
@@ -101,8 +101,8 @@ internal static class SqliteSchema
         Migrate(database);
     }
 
-    /// <summary>Returns when a file can be read.</summary>
-    /// <exception cref="MetadataFormatException">The file is foreign or newer; the sentence says which.</exception>
+    /// <summary>Verifies that this release can read the database.</summary>
+    /// <exception cref="MetadataFormatException">The file is not a BleepStore database or is from a newer release.</exception>
     public static void Check(SqliteDatabase database, string path)
     {
         try
@@ -111,14 +111,14 @@ internal static class SqliteSchema
             var format = database.QueryInt64("PRAGMA user_version");
             if (application != ApplicationId)
             {
-                throw new MetadataFormatException($"{path} is a database of another application.");
+                throw new MetadataFormatException($"The database {path} belongs to another application.");
             }
 
             if (format > Format)
             {
                 throw new MetadataFormatException(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{path} has metadata format {format}, which release {Release(database)} wrote; this one reads up to {Format}."));
+                    $"{path} uses metadata format {format} from release {Release(database)}. This release supports formats up to {Format}."));
             }
         }
         catch (SqliteEngineException error) when ((error.Code & 0xFF) == raw.SQLITE_NOTADB)
@@ -127,7 +127,7 @@ internal static class SqliteSchema
         }
     }
 
-    // One transaction: a start that is killed in the middle leaves the format it found.
+    // Migrate in one transaction so that a crash leaves the previous format intact.
     private static void Migrate(SqliteDatabase database)
     {
         var format = (int)database.QueryInt64("PRAGMA user_version");

@@ -5,7 +5,7 @@ using SQLitePCL;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The rows of events that wait and of those that were given up, with their counters.</summary>
+/// <summary>Row operations and counters for the outbox and dead letters.</summary>
 internal sealed partial class SqliteTransaction
 {
     private const int EventsPerStretch = 64;
@@ -33,7 +33,7 @@ internal sealed partial class SqliteTransaction
         _meta = _meta with { Events = _meta.Events - ChangedRows };
     }
 
-    /// <summary>Mostly they lie side by side: where a stretch holds nothing else, it goes with one statement.</summary>
+    /// <summary>Deletes events, using one range delete when a batch is contiguous, as it usually is.</summary>
     public void DeleteEvents(ImmutableArray<(long Sequence, int Ordinal)> events)
     {
         foreach (var stretch in events.Distinct().Order().Chunk(EventsPerStretch))

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The row that says how far lifecycle rules have come.</summary>
+/// <summary>Row operations for the lifecycle checkpoint.</summary>
 internal sealed partial class SqliteTransaction
 {
     /// <inheritdoc/>

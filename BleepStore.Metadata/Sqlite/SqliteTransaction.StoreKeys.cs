@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The rows of keys of the store.</summary>
+/// <summary>Row operations for store encryption keys.</summary>
 internal sealed partial class SqliteTransaction
 {
     /// <inheritdoc/>

@@ -6,9 +6,8 @@ using SQLitePCL;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// The rows of a batch of commands on the writer's connection. Counters and the meta row are kept aside and written once a batch. The
-/// committer's
-/// thread alone uses it: begin, commands, flush, commit or roll back.
+/// The write transaction for a batch of commands. Counters and the meta row are buffered and written once per batch. Only the committer thread uses
+/// it: begin, apply commands, flush, then commit or roll back.
 /// </summary>
 internal sealed partial class SqliteTransaction : IMetadataTransaction
 {
@@ -54,7 +53,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     /// <summary>Starts the next command of the batch.</summary>
     public void BeginCommand() => (_garbage, _events, _commandWrote) = (0, 0, false);
 
-    /// <summary>Ends a command; one that wrote nothing uses up no sequence.</summary>
+    /// <summary>Ends a command. The sequence advances only if the command wrote something.</summary>
     public void EndCommand()
     {
         if (_commandWrote)
@@ -64,7 +63,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         }
     }
 
-    /// <summary>Writes what was kept aside.</summary>
+    /// <summary>Writes the buffered counters and the meta row.</summary>
     public void Flush()
     {
         foreach (var (bucketId, delta) in _counters)
@@ -92,7 +91,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         _backends.Clear();
     }
 
-    /// <summary>Drops all changes of the batch. SQLite may have done so already.</summary>
+    /// <summary>Rolls back the batch. Safe to call if SQLite has already rolled back.</summary>
     public void Rollback()
     {
         _meta = _committed;
@@ -278,7 +277,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         Insert(owner);
         if (raw.sqlite3_changes(_database.Handle) == 0)
         {
-            // Ids are fresh, so this is a repeated command: the row moves to the new owner.
+            // Blob ids are unique, so a conflict means a replayed command. Reassign the row to the new owner.
             DeleteBlobOwner(owner.BlobId);
             Insert(owner);
         }

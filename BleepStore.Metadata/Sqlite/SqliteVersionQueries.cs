@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The prepared queries of noncurrent versions and delete markers on one connection; compiled when a bucket with versions is met.</summary>
+/// <summary>Per-connection queries for noncurrent versions and delete markers, compiled on first use.</summary>
 internal sealed class SqliteVersionQueries(SqliteDatabase database)
 {
     private readonly SqliteStatement _byId =
@@ -25,7 +25,7 @@ internal sealed class SqliteVersionQueries(SqliteDatabase database)
     private readonly SqliteStatement _olderRows = database.Prepare(
         "SELECT key, record FROM versions WHERE bucket_id = ? AND key = ? AND \"order\" < ? ORDER BY \"order\" DESC");
 
-    /// <summary>The statements that a cursor leaves in the middle of their rows.</summary>
+    /// <summary>The statements to reset after using a cursor.</summary>
     public SqliteStatement[] Rows => [_rows, _olderRows];
 
     public ObjectRecord? Find(long bucketId, string key, string versionId)
@@ -40,10 +40,10 @@ internal sealed class SqliteVersionQueries(SqliteDatabase database)
     public int CountNewer(long bucketId, string key, long order, int limit)
         => _countNewer.Bind(bucketId).BindKey(key).Bind(order).Bind(limit).First(row => row.Int32(0));
 
-    /// <summary>A cursor over all of a bucket; one at a time.</summary>
+    /// <summary>Opens a cursor over a bucket's versions. Only one can be active at a time.</summary>
     public IKeyCursor<ObjectRecord> OpenCursor(long bucketId) => new Cursor(_rows, _olderRows, bucketId);
 
-    /// <summary>Walks versions by a statement that begins at a key, or by one that begins within a key, so that neither passes over rows.</summary>
+    /// <summary>Uses separate statements to seek to a key and to seek within a key's versions, so that no seek has to scan rows.</summary>
     private sealed class Cursor(SqliteStatement rows, SqliteStatement olderRows, long bucketId) : IKeyCursor<ObjectRecord>
     {
         private bool _isWithinKey;

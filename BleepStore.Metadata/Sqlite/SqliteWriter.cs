@@ -5,24 +5,24 @@ using SQLitePCL;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The one connection that writes, and everything that happens on it between batches: checkpoints, and giving room back.</summary>
+/// <summary>Owns the writer connection and runs checkpoints and incremental vacuums between batches.</summary>
 internal sealed class SqliteWriter : IDisposable
 {
     private const int PageSize = 4096;
 
-    /// <summary>Past this many soft limits a checkpoint waits for readers, so that the journal can begin anew.</summary>
+    /// <summary>At this multiple of the soft limit, a checkpoint waits for readers so that the WAL can be reset.</summary>
     private const int HardLimitFactor = 4;
 
-    /// <summary>Pages given back in one go.</summary>
+    /// <summary>The number of pages released per incremental vacuum.</summary>
     private const int VacuumPages = 512;
 
-    /// <summary>Pages of journal that are folded at least in one go.</summary>
+    /// <summary>The minimum WAL size, in pages, that triggers a checkpoint.</summary>
     private const int FewestPages = 128;
 
-    /// <summary>How long commits should wait for a checkpoint: more is folded in one go where it takes less, and less where it takes more.</summary>
+    /// <summary>The target checkpoint duration. The checkpoint threshold adapts to meet it.</summary>
     private static readonly TimeSpan CheckpointTime = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>How long a checkpoint waits for readers that still read the journal.</summary>
+    /// <summary>How long a checkpoint waits for readers of the WAL.</summary>
     private static readonly TimeSpan ReaderWait = TimeSpan.FromMilliseconds(100);
 
     private readonly SqliteDatabase _database;
@@ -71,22 +71,17 @@ internal sealed class SqliteWriter : IDisposable
 
     public SqliteTransaction Transaction { get; }
 
-    /// <summary>
-    /// Counts snapshots that are open. They read the journal for long, so that no checkpoint waits for them, as it would for queries.
-    /// </summary>
+    /// <summary>Adjusts the count of open snapshots. They are long-lived, so checkpoints do not wait for readers while any is open.</summary>
     public void CountSnapshots(int change) => Interlocked.Add(ref _snapshots, change);
 
-    /// <summary>Random id given to the store when its file was made.</summary>
+    /// <summary>Reads the random id assigned when the store was created.</summary>
     public string ReadStoreId()
     {
         using var statement = new SqliteStatement(_database, "SELECT store_id FROM meta WHERE id = 1");
         return statement.First(row => row.Text(0))!;
     }
 
-    /// <summary>
-    /// Folds the journal into the database when it is past its soft limit, or sooner where that takes long. Never truncates it: on a full disk its
-    /// room is needed.
-    /// </summary>
+    /// <summary>Checkpoints when the WAL reaches the adaptive threshold. Never truncates the WAL, because its space is needed if the disk fills up.</summary>
     public void CheckpointWhenDue()
     {
         raw.sqlite3_db_status(_database.Handle, raw.SQLITE_DBSTATUS_CACHE_WRITE, out var pages, out _, 1);
@@ -99,13 +94,13 @@ internal sealed class SqliteWriter : IDisposable
             Pace(Stopwatch.GetElapsedTime(begun));
             if (FreePages() > Math.Max(VacuumPages, _database.QueryInt64("PRAGMA page_count") / 2))
             {
-                // Free pages are kept for new rows, but a store that was emptied should shrink in time.
+                // Free pages are normally reused, but a mostly empty database should gradually shrink.
                 Vacuum();
             }
         }
     }
 
-    /// <summary>Gives free pages of the database back to the file system; true when there may be more.</summary>
+    /// <summary>Returns free pages to the file system. Returns true if more may remain.</summary>
     public bool GiveBack()
     {
         var free = FreePages();
@@ -114,7 +109,7 @@ internal sealed class SqliteWriter : IDisposable
             Vacuum();
         }
 
-        // Only a journal that begins anew needs no more room.
+        // Reset the WAL so that new writes reuse its space.
         Checkpoint(raw.SQLITE_CHECKPOINT_RESTART);
         return free > VacuumPages;
     }
@@ -141,7 +136,7 @@ internal sealed class SqliteWriter : IDisposable
         _duePages = Math.Min(Math.Max(due, FewestPages), _softLimitPages);
     }
 
-    // From now on commits live in the journal, and the database has to say so.
+    // New commits go to the WAL, so the "WAL needed" flag must be set in the main file.
     private void MarkDatabase(bool isMarked)
     {
         try
@@ -157,7 +152,7 @@ internal sealed class SqliteWriter : IDisposable
         }
         catch (SqliteEngineException error) when (error.IsFull)
         {
-            // The next checkpoint finds room or not: a full disk keeps no store from starting.
+            // A full disk must not prevent startup. The next checkpoint retries.
         }
     }
 
@@ -167,7 +162,7 @@ internal sealed class SqliteWriter : IDisposable
         var code = raw.sqlite3_wal_checkpoint_v2(_database.Handle, "main", mode, out var journalPages, out var foldedPages);
         if (code == raw.SQLITE_OK)
         {
-            // Readers of older states keep the rest for the next time.
+            // Readers of older snapshots can leave pages for the next checkpoint.
             _journalPages = foldedPages >= journalPages ? 0 : _journalPages;
         }
         else if (code != raw.SQLITE_BUSY)
