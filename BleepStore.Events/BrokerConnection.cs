@@ -1,12 +1,12 @@
 namespace BleepStore.Events;
 
 /// <summary>
-/// A connection to a broker, made by the first who needs it and made anew once it is of no more use. All who wait for one attempt share its outcome, so that
-/// a thousand events find out about an absent broker as fast as one does.
+/// A lazily opened broker connection that reconnects when needed. Concurrent callers share one connection attempt, so they all fail together if the
+/// broker is down.
 /// </summary>
-/// <param name="connect">Makes one, in a time that its token bounds.</param>
-/// <param name="isOpen">False for one that is of no more use.</param>
-/// <param name="describe">Tells why none could be made, whatever the client threw: that never lies in an event.</param>
+/// <param name="connect">Opens a connection. The token enforces the timeout.</param>
+/// <param name="isOpen">Returns whether a connection is still usable.</param>
+/// <param name="describe">Wraps a connection failure, which is never attributed to a particular event.</param>
 internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> connect, Func<T, bool> isOpen, Func<Exception, EventSinkUnavailableException> describe) : IAsyncDisposable
     where T : class, IAsyncDisposable
 {
@@ -17,8 +17,8 @@ internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> conne
     private bool _isSpent;
     private bool _isDisposed;
 
-    /// <summary>The connection.</summary>
-    /// <exception cref="EventSinkUnavailableException">There is none.</exception>
+    /// <summary>Returns the connection, opening one if needed.</summary>
+    /// <exception cref="EventSinkUnavailableException">The connection attempt failed.</exception>
     public async ValueTask<T> GetAsync(CancellationToken cancellationToken)
     {
         Task<T> attempt;
@@ -43,7 +43,7 @@ internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> conne
         }
     }
 
-    /// <summary>Has a connection replaced before it is used again.</summary>
+    /// <summary>Marks a connection to be replaced on next use.</summary>
     public void Discard(T connection)
     {
         lock (_lock)

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace BleepStore.Events;
 
-/// <summary>Ids of events: <c>evt_</c> and a ULID, so that they sort by time: https://github.com/ulid/spec</summary>
+/// <summary>Generates time-ordered event ids: <c>evt_</c> followed by a ULID (https://github.com/ulid/spec).</summary>
 public static class EventIds
 {
     private const string Digits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -11,7 +11,7 @@ public static class EventIds
     private const int RandomBits = 80;
     private const int Length = 26;
 
-    /// <summary>A new id that no other event has.</summary>
+    /// <summary>Creates a unique id.</summary>
     public static string New(DateTimeOffset time)
     {
         Span<byte> random = stackalloc byte[RandomBits / 8];

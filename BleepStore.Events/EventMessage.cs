@@ -1,23 +1,23 @@
 namespace BleepStore.Events;
 
-/// <summary>One event as a broker gets it.</summary>
+/// <summary>An event formatted for delivery to a broker.</summary>
 public sealed record EventMessage
 {
-    /// <summary>The event's id, the same in every delivery: what consumers deduplicate by.</summary>
+    /// <summary>The event id. It is stable across redeliveries, so consumers can use it to deduplicate.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Its type as consumers know it: <c>object.created</c>, or <c>ObjectCreated:Put</c> of an S3 notification.</summary>
+    /// <summary>The event type, such as <c>object.created</c>, or <c>ObjectCreated:Put</c> for an S3 notification.</summary>
     public required string Type { get; init; }
 
-    /// <summary>What its order holds for: bucket and key, <c>photos/2026/cat.jpg</c>. Messages of one subject arrive in the order they were published in.</summary>
+    /// <summary>The bucket and key, such as <c>photos/2026/cat.jpg</c>. Messages with the same subject are delivered in order.</summary>
     public required string Subject { get; init; }
 
-    /// <summary>When it happened.</summary>
+    /// <summary>The time of the event.</summary>
     public required DateTimeOffset Time { get; init; }
 
-    /// <summary>The document, in UTF-8.</summary>
+    /// <summary>The UTF-8 payload.</summary>
     public required ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>Media type of the document.</summary>
+    /// <summary>The payload's media type.</summary>
     public string ContentType { get; init; } = "application/json";
 }

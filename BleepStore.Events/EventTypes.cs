@@ -1,6 +1,6 @@
 namespace BleepStore.Events;
 
-/// <summary>The types an event can have; they stand in outbox rows and on the wire, so a name never changes.</summary>
+/// <summary>The native event types. The values are persisted and sent to consumers, so they must not change.</summary>
 public static class EventTypes
 {
     public const string BucketCreated = "bucket.created";

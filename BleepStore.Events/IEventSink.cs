@@ -1,22 +1,22 @@
 namespace BleepStore.Events;
 
 /// <summary>
-/// A broker, or whatever else takes events. All members are thread safe. Nobody publishes a message before all earlier ones of its subject have been confirmed;
-/// many messages of other subjects are on their way at once.
+/// Publishes events to a broker or webhook. All members are thread-safe. Callers publish one message at a time per subject, and many subjects
+/// concurrently.
 /// </summary>
 public interface IEventSink : IAsyncDisposable
 {
     /// <summary>
-    /// Publishes a message; on return the broker has confirmed it, as durably as it can. Connects by itself, also after the broker was away. A message whose
-    /// fate is unknown is published again: consumers may see it twice, never not at all.
+    /// Publishes a message and waits for the broker's most durable confirmation, connecting or reconnecting as needed. Delivery is at least once: the
+    /// caller retries if the outcome is unknown.
     /// </summary>
-    /// <exception cref="EventRefusedException">The broker answered and does not take this message; others may go.</exception>
-    /// <exception cref="EventSinkUnavailableException">The broker does not answer, or takes nothing at present.</exception>
+    /// <exception cref="EventRefusedException">The broker rejected this message but may accept others.</exception>
+    /// <exception cref="EventSinkUnavailableException">The broker is unreachable or is not accepting any messages.</exception>
     Task PublishAsync(EventMessage message, CancellationToken cancellationToken);
 }
 
-/// <summary>A broker refuses one message, for a reason that lies in it.</summary>
+/// <summary>Thrown when a broker rejects a specific message.</summary>
 public sealed class EventRefusedException(string message, Exception? innerException = null) : Exception(message, innerException);
 
-/// <summary>A broker takes no message at present; the sentence says why, without secrets.</summary>
+/// <summary>Thrown when a broker cannot currently accept any messages. The exception message must not contain secrets.</summary>
 public sealed class EventSinkUnavailableException(string message, Exception? innerException = null) : Exception(message, innerException);

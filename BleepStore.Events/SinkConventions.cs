@@ -1,29 +1,29 @@
 namespace BleepStore.Events;
 
-/// <summary>What all sinks do alike: how long they wait, how they name events to brokers, and how they tell what a broker did.</summary>
+/// <summary>Timeouts, routing keys and error messages shared by all sinks.</summary>
 internal static class SinkConventions
 {
-    /// <summary>How long a sink waits for a broker before it calls it unavailable.</summary>
+    /// <summary>The connection and request timeout.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long it waits for a confirmation: a broker that is merely busy should not get events twice.</summary>
+    /// <summary>The confirmation timeout. It is longer so that a busy broker does not receive duplicates.</summary>
     public static readonly TimeSpan PatienceWithConfirmations = TimeSpan.FromSeconds(10);
 
-    /// <summary>The type as brokers route by it, in words between dots: types of S3 notifications have a colon.</summary>
+    /// <summary>Converts the event type to a dot-separated routing key. S3 event types contain colons.</summary>
     public static string RouteOf(EventMessage message) => message.Type.Replace(':', '.');
 
-    /// <summary>An address without user and password, or several with commas between them.</summary>
+    /// <summary>Removes credentials from a comma-separated list of URLs.</summary>
     public static string WithoutSecrets(string urls) => string.Join(", ", urls.Split(',').Select(url => new Uri(url).Authority));
 
-    /// <summary>A broker, with its address, takes nothing at present.</summary>
+    /// <summary>Creates the exception for an unavailable broker.</summary>
     public static EventSinkUnavailableException Unavailable(string broker, string cause, Exception? exception = null)
-        => new($"{broker} takes no events: {cause.TrimEnd('.')}.", exception);
+        => new($"{broker} is not accepting events: {cause.TrimEnd('.')}.", exception);
 
-    /// <summary>A broker does not take one event.</summary>
+    /// <summary>Creates the exception for a rejected event.</summary>
     public static EventRefusedException Refused(string broker, string cause, Exception? exception = null)
-        => new($"{broker} does not take the event: {cause.TrimEnd('.')}.", exception);
+        => new($"{broker} rejected the event: {cause.TrimEnd('.')}.", exception);
 
-    /// <summary>What lies at the bottom of an exception of a client library, whose own messages are for whoever debugs it.</summary>
+    /// <summary>Returns the root cause's message, which is more useful to operators than the client library's wrapper.</summary>
     public static string CauseOf(Exception exception)
     {
         var cause = exception.GetBaseException();

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Events;
 
-/// <summary>The kinds of values that settings of sinks have, and how sinks read them.</summary>
+/// <summary>Factories and typed accessors for sink settings.</summary>
 internal static class SinkValues
 {
-    public static SinkSetting Text(string name, string? fallback = null) => new(name, fallback, "a text that is not empty", text => !string.IsNullOrWhiteSpace(text));
+    public static SinkSetting Text(string name, string? fallback = null) => new(name, fallback, "a nonempty string", text => !string.IsNullOrWhiteSpace(text));
 
     public static SinkSetting Topic(string name, string? fallback) => new(
         name, fallback, "up to 200 letters, digits, dots, hyphens and underscores", text => text.Length is > 0 and <= 200 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'));

@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>
-/// Gives the web server's span of each request the tags of OpenTelemetry: https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server-span.
-/// The framework has its own, but reads the host as an international name for them, and ends the connection of a client whose host is none.
+/// Adds the standard HTTP tags (https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server-span) to request spans. ASP.NET Core's
+/// built-in tagging parses the host as an internationalized domain name and drops the connection if it is invalid.
 /// </summary>
 internal sealed class SpanTags : IStartupFilter
 {

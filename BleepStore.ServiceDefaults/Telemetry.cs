@@ -12,10 +12,10 @@ using OpenTelemetry.Trace;
 
 namespace BleepStore.ServiceDefaults;
 
-/// <summary>Sets OpenTelemetry up for the signals that a collector is named for.</summary>
+/// <summary>Configures OpenTelemetry for the enabled signals.</summary>
 internal static class Telemetry
 {
-    /// <summary>The name of our own activity source and meter.</summary>
+    /// <summary>The name of BleepStore's activity source and meter.</summary>
     private const string Own = "BleepStore";
 
     private static readonly string[] Sources = [Own, "Microsoft.AspNetCore", "System.Net.Http"];
@@ -28,7 +28,7 @@ internal static class Telemetry
 
     public static void Add(IHostApplicationBuilder builder)
     {
-        // SpanTags has them. The switch is read once, when the server is built.
+        // SpanTags adds these tags instead. The switch is read once, when the server is built.
         AppContext.SetSwitch("Microsoft.AspNetCore.Hosting.SuppressActivityOpenTelemetryData", true);
 
         var configuration = builder.Configuration;
@@ -53,7 +53,7 @@ internal static class Telemetry
         builder.Services.AddHostedService<TelemetryFlush>();
     }
 
-    /// <summary>Lays what is said of one signal over what is said of all, which the exporter has read itself.</summary>
+    /// <summary>Applies signal-specific settings on top of the general ones that the exporter has already read.</summary>
     private static void Aim(OtlpExporterOptions exporter, OtlpSignal signal, IConfiguration configuration)
     {
         exporter.Protocol = signal.Find(configuration, "PROTOCOL") switch
@@ -66,7 +66,7 @@ internal static class Telemetry
         if (int.TryParse(signal.Find(configuration, "TIMEOUT"), CultureInfo.InvariantCulture, out var milliseconds))
             exporter.TimeoutMilliseconds = milliseconds;
 
-        // An endpoint set here is used as it stands; to that of all signals the exporter adds the signal's path.
+        // A signal-specific endpoint is used as is. The exporter appends the signal's path only to the general endpoint.
         if (Uri.TryCreate(signal.Find(configuration, "ENDPOINT"), UriKind.Absolute, out var endpoint))
             exporter.Endpoint = endpoint;
     }

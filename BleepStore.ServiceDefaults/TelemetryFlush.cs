@@ -6,12 +6,10 @@ using OpenTelemetry.Trace;
 
 namespace BleepStore.ServiceDefaults;
 
-/// <summary>
-/// Sends what is left when the host stops, all signals at once: left to itself OpenTelemetry waits five seconds for each, one after the other.
-/// </summary>
+/// <summary>Flushes all signals in parallel at shutdown. By default, OpenTelemetry flushes them sequentially and waits up to five seconds for each.</summary>
 internal sealed class TelemetryFlush(IServiceProvider services) : IHostedService
 {
-    /// <summary>A collector that does not answer must not hold up the end of the process.</summary>
+    /// <summary>Limits how long an unresponsive collector can delay shutdown.</summary>
     private const int ShutdownMilliseconds = 2000;
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

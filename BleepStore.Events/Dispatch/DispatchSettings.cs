@@ -1,9 +1,9 @@
 namespace BleepStore.Events.Dispatch;
 
-/// <summary>What happens when more events wait than may.</summary>
+/// <summary>The policy for a full outbox.</summary>
 public enum FullOutbox
 {
-    /// <summary>Requests whose change has to be told are refused until there is room: no event is ever lost.</summary>
+    /// <summary>Reject requests that would produce events until the outbox has capacity. No events are lost.</summary>
     Block,
 
     /// <summary>The oldest events are dropped.</summary>
@@ -13,49 +13,49 @@ public enum FullOutbox
     DeadLetter,
 }
 
-/// <summary>How events are delivered.</summary>
+/// <summary>Event delivery settings.</summary>
 public sealed record DispatchSettings
 {
-    /// <summary>How often an event is tried that its target refuses.</summary>
+    /// <summary>The maximum number of delivery attempts for an event that its target rejects.</summary>
     public int MaxAttempts { get; init; } = 5;
 
-    /// <summary>The wait after the first refusal, which doubles with each further one.</summary>
+    /// <summary>The initial retry delay. It doubles after each failure.</summary>
     public TimeSpan RetryDelay { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How many events may wait.</summary>
+    /// <summary>The capacity of the outbox.</summary>
     public long MaxPending { get; init; } = 10_000_000;
 
-    /// <summary>What happens beyond that.</summary>
+    /// <summary>The policy to apply when the outbox is full.</summary>
     public FullOutbox OnFull { get; init; }
 }
 
-/// <summary>A place that events go to.</summary>
-/// <param name="Name">Its name, which rows of the outbox carry.</param>
-/// <param name="Sink">Takes them.</param>
+/// <summary>A named destination for events.</summary>
+/// <param name="Name">The name stored in outbox rows.</param>
+/// <param name="Sink">The sink that publishes the events.</param>
 public sealed record EventTarget(string Name, IEventSink Sink)
 {
-    /// <summary>False while this process tells it of nothing: then only what is left of earlier ones is looked for.</summary>
+    /// <summary>Returns whether new events are being produced for this target. If not, only its existing backlog is delivered.</summary>
     public Func<bool> IsTold { get; init; } = () => true;
 }
 
-/// <summary>Is told how delivery goes, for logs and metrics. Calls come from many threads and must be quick.</summary>
+/// <summary>Receives delivery notifications for logs and metrics. Implementations must be thread-safe and fast.</summary>
 public interface IDispatchObserver
 {
     /// <summary>A target acknowledged an event.</summary>
     void Delivered(string target, TimeSpan sinceItHappened);
 
-    /// <summary>A target refused an event; it is tried again unless it was <paramref name="isLast"/>, and becomes a dead letter then.</summary>
+    /// <summary>A target rejected an event. The event is dead-lettered if <paramref name="isLast"/> is true, and retried otherwise.</summary>
     void Refused(string target, string eventId, string reason, bool isLast);
 
-    /// <summary>A target takes nothing at present; its events wait.</summary>
+    /// <summary>A target became unavailable. Its events stay in the outbox.</summary>
     void Paused(string target, string reason);
 
-    /// <summary>A target takes events again.</summary>
+    /// <summary>A target became available again.</summary>
     void Resumed(string target);
 
     /// <summary>The outbox was full, and its oldest events were dropped or became dead letters.</summary>
     void Displaced(int events);
 
-    /// <summary>The store itself failed; delivery goes on after a while.</summary>
+    /// <summary>A metadata operation failed. Delivery is retried after a delay.</summary>
     void Failed(string target, Exception exception);
 }

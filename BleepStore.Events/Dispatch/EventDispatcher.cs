@@ -6,17 +6,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Dispatch;
 
-/// <summary>What the parts of a dispatcher share.</summary>
-/// <param name="Metadata">Where the events wait.</param>
-/// <param name="Formatter">Makes messages of them.</param>
-/// <param name="Settings">How they are delivered.</param>
-/// <param name="Observer">Is told how it goes.</param>
-/// <param name="Time">The clock.</param>
+/// <summary>The dependencies shared by the event dispatchers.</summary>
+/// <param name="Metadata">The store that contains the outbox.</param>
+/// <param name="Formatter">Converts outbox rows to messages.</param>
 public sealed record DispatchContext(IMetadataStore Metadata, EventFormatter Formatter, DispatchSettings Settings, IDispatchObserver Observer, TimeProvider Time);
 
 /// <summary>
-/// Brings the events of the outbox to their targets, each target at its own pace: a broker that is away holds up neither requests nor other brokers, until more waits
-/// than may.
+/// Delivers outbox events to each target independently. An unavailable broker does not affect requests or other targets until the outbox is full.
 /// </summary>
 public sealed class EventDispatcher : IAsyncDisposable
 {
@@ -26,9 +22,8 @@ public sealed class EventDispatcher : IAsyncDisposable
     private readonly DispatchContext _context;
     private readonly ImmutableArray<TargetDispatcher> _targets;
 
-    /// <summary>Begins nothing yet.</summary>
-    /// <param name="targets">Where events go. Those for any other name become dead letters.</param>
-    /// <param name="context">What the parts share.</param>
+    /// <summary>Creates the dispatcher. Call <see cref="RunAsync"/> to start delivery.</summary>
+    /// <param name="targets">The configured targets. Events for any other target are dead-lettered.</param>
     public EventDispatcher(ImmutableArray<EventTarget> targets, DispatchContext context)
     {
         _context = context;
@@ -41,13 +36,13 @@ public sealed class EventDispatcher : IAsyncDisposable
         ];
     }
 
-    /// <summary>True while no change may happen that has to be told.</summary>
+    /// <summary>Whether requests that produce events must be rejected because the outbox is full.</summary>
     public bool IsFull { get; private set; }
 
-    /// <summary>How much waits, as counted last.</summary>
+    /// <summary>The most recently sampled queue sizes.</summary>
     public OutboxCounters Waiting { get; private set; }
 
-    /// <summary>There are new events.</summary>
+    /// <summary>Signals that new events are available.</summary>
     public void Wake()
     {
         foreach (var target in _targets)
@@ -56,7 +51,7 @@ public sealed class EventDispatcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Events came back into the outbox.</summary>
+    /// <summary>Rescans the outbox after events have been requeued.</summary>
     public void Rewind()
     {
         foreach (var target in _targets)
@@ -122,13 +117,13 @@ public sealed class EventDispatcher : IAsyncDisposable
         _context.Observer.Displaced(oldest.Count);
     }
 
-    /// <summary>Stands for targets that the configuration does not have any more.</summary>
+    /// <summary>Rejects events for targets that are no longer configured.</summary>
     private sealed class UnknownTarget : IEventSink
     {
         public static readonly EventTarget Instance = new("", new UnknownTarget()) { IsTold = () => false };
 
         public Task PublishAsync(EventMessage message, CancellationToken cancellationToken)
-            => Task.FromException(new EventRefusedException("The configuration has no target of that name."));
+            => Task.FromException(new EventRefusedException("The event's target is not configured."));
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

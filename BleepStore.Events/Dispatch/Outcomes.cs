@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Dispatch;
 
-/// <summary>Takes delivered events out of the outbox and moves those that were given up, many with one command: whatever gathers while the last one is written.</summary>
+/// <summary>Tracks in-flight events and records their delivery results in batches, either removing or dead-lettering each event.</summary>
 internal sealed class Outcomes(string target, DispatchContext dispatch) : IDisposable
 {
     private const int RowsPerCommand = 1000;
@@ -16,7 +16,7 @@ internal sealed class Outcomes(string target, DispatchContext dispatch) : IDispo
     private readonly Queue<(OutboxEvent Row, DeadLetter? Letter)> _ended = [];
     private readonly SemaphoreSlim _news = new(0);
 
-    /// <summary>True for an event that is not on its way already.</summary>
+    /// <summary>Marks an event as in flight. Returns false if it already is.</summary>
     public bool Begin(OutboxEvent row)
     {
         lock (_lock)
@@ -33,7 +33,7 @@ internal sealed class Outcomes(string target, DispatchContext dispatch) : IDispo
         End(rows.Select(row => (row, (DeadLetter?)new DeadLetter(row, reason, attempts, now))));
     }
 
-    /// <summary>Writes outcomes until cancelled, and then what is left of them.</summary>
+    /// <summary>Records results until canceled, then flushes the remainder.</summary>
     public async Task RecordAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -54,7 +54,7 @@ internal sealed class Outcomes(string target, DispatchContext dispatch) : IDispo
                 }
                 catch (Exception e)
                 {
-                    // The server stops; the events are sent once more after its next start.
+                    // The server is stopping. These events are redelivered after the restart.
                     dispatch.Observer.Failed(target, e);
                     return;
                 }
@@ -74,7 +74,7 @@ internal sealed class Outcomes(string target, DispatchContext dispatch) : IDispo
         var letters = batch.Select(end => end.Letter).OfType<DeadLetter>().ToImmutableArray();
         if (letters.Length > 0)
         {
-            // Before they are dead letters: whoever sends them again at once must not find them on their way.
+            // Untrack them first, so that an immediately requeued event is not skipped as still in flight.
             Forget(letters.Select(letter => letter.Event.Place));
             await dispatch.Metadata.ExecuteAsync(new GiveUpEvents { Time = dispatch.Time.GetUtcNow(), Letters = letters }, CancellationToken.None);
         }

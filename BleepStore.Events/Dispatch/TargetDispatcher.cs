@@ -6,8 +6,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Dispatch;
 
 /// <summary>
-/// Delivers the events of one target in the order of each key: many at once, but none before the earlier ones of its key are acknowledged. Keeps no more in memory
-/// than is on its way, whatever waits in the outbox.
+/// Delivers one target's events concurrently while preserving per-key order. Memory use is bounded by the number of in-flight events, regardless of
+/// the backlog.
 /// </summary>
 internal sealed class TargetDispatcher : IAsyncDisposable
 {
@@ -16,7 +16,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     private const int LaneCount = 1024;
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
-    // What comes in the meantime is read, sent and taken out of the outbox together: one by one costs more than the change that is told.
+    // Wait briefly to batch events. Processing each one separately would cost more than the write that produced it.
     private static readonly TimeSpan GatherTime = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
 
@@ -35,10 +35,8 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     private long _position;
     private int _failures;
 
-    /// <summary>Begins nothing yet.</summary>
-    /// <param name="target">Where the events go.</param>
-    /// <param name="takes">True for the target that a row names when it is this one.</param>
-    /// <param name="dispatch">What all targets share.</param>
+    /// <summary>Creates the dispatcher. Call <see cref="RunAsync"/> to start delivery.</summary>
+    /// <param name="takes">Returns whether an outbox row's target name belongs to this dispatcher.</param>
     public TargetDispatcher(EventTarget target, Func<string, bool> takes, DispatchContext dispatch)
     {
         _target = target;
@@ -47,7 +45,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         _outcomes = new Outcomes(target.Name, dispatch);
     }
 
-    /// <summary>There may be new events.</summary>
+    /// <summary>Signals that new events may be available.</summary>
     public void Wake()
     {
         if (_news.CurrentCount == 0)
@@ -56,14 +54,14 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Looks through the whole outbox again, for events that came back into it.</summary>
+    /// <summary>Rescans the outbox from the start to find requeued events.</summary>
     public void Rewind()
     {
         Interlocked.Exchange(ref _position, -1);
         Wake();
     }
 
-    /// <summary>Delivers until cancelled; what was not acknowledged by then stays in the outbox.</summary>
+    /// <summary>Delivers events until canceled. Unacknowledged events stay in the outbox.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var recording = _outcomes.RecordAsync(cancellationToken);
@@ -110,7 +108,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         await Task.Delay(GatherTime, _time, cancellationToken);
     }
 
-    /// <summary>Sends what is in the next page for this target; false when there is no further one.</summary>
+    /// <summary>Starts delivering this target's events from the next outbox page. Returns whether more pages may follow.</summary>
     private async Task<bool> TakePageAsync(CancellationToken cancellationToken)
     {
         Interlocked.CompareExchange(ref _position, 0, -1);
@@ -122,12 +120,12 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             Start(delivery, cancellationToken);
         }
 
-        // A rewind in the meantime stays one.
+        // Do not overwrite a concurrent rewind.
         Interlocked.CompareExchange(ref _position, page.IsEmpty ? position : page[^1].Sequence, position);
         return page.Length >= PageSize || Volatile.Read(ref _position) < 0;
     }
 
-    /// <summary>One row each, but for the store's own event of a request that removed many objects: its rows are one message.</summary>
+    /// <summary>Groups rows into messages. Each row is one message, except that a native batch delete event combines all its rows.</summary>
     private static IEnumerable<ImmutableArray<OutboxEvent>> Group(IEnumerable<OutboxEvent> rows)
     {
         var many = ImmutableArray.CreateBuilder<OutboxEvent>();
@@ -201,7 +199,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             }
             catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
             {
-                // Nobody knows whose fault it is: neither may it stop the others, nor be lost.
+                // Treat an unexpected error as a rejection, so that the event is neither lost nor blocks delivery forever.
                 reason = $"{e.GetType().Name}: {e.Message}";
             }
 
@@ -219,7 +217,8 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// False when the target took nothing. Then one event after the other asks whether it does again, after longer and longer pauses, and the others wait.
+    /// Publishes a message, or returns false if the target is unavailable. During an outage, one event at a time probes the target with exponential
+    /// backoff while the rest wait.
     /// </summary>
     private async Task<bool> TryPublishAsync(EventMessage message, CancellationToken cancellationToken)
     {
@@ -271,7 +270,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         }
     }
 
-    // Doubles up to half a minute; a part of it is chance, so that not all come at once.
+    // Exponential backoff with jitter, capped at 30 seconds.
     private static TimeSpan DelayAfter(int attempt, TimeSpan first)
     {
         var longest = Math.Min(first.TotalMilliseconds * Math.Pow(2, Math.Min(attempt - 1, 20)), LongestPause.TotalMilliseconds);

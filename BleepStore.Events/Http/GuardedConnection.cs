@@ -3,17 +3,17 @@ using System.Net.Sockets;
 
 namespace BleepStore.Events.Http;
 
-/// <summary>Connects an <see cref="HttpClient"/> to servers that a user named, where their addresses are allowed.</summary>
+/// <summary>Restricts an <see cref="HttpClient"/> to allowed IP addresses, to prevent server-side request forgery.</summary>
 internal static class GuardedConnection
 {
-    /// <summary>Looks addresses up once: what was allowed is what is connected to.</summary>
+    /// <summary>Resolves the host once and connects only to the validated addresses, which prevents DNS rebinding.</summary>
     /// <exception cref="IOException">None of the host's addresses is allowed.</exception>
     public static async ValueTask<Stream> OpenAsync(DnsEndPoint host, Func<IPAddress, bool> allows, CancellationToken cancellationToken)
     {
         var addresses = Array.FindAll(await Dns.GetHostAddressesAsync(host.Host, cancellationToken), address => allows(address));
         if (addresses.Length == 0)
         {
-            throw new IOException($"{host.Host} has no address that may be connected to.");
+            throw new IOException($"{host.Host} does not resolve to an allowed address.");
         }
 
 #pragma warning disable CA2000 // The stream takes it over.

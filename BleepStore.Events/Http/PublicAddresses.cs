@@ -2,10 +2,13 @@ using System.Net;
 
 namespace BleepStore.Events.Http;
 
-/// <summary>Tells addresses of the internet from those of this machine and of inner networks.</summary>
+/// <summary>Distinguishes public internet addresses from loopback, private and reserved ones.</summary>
 internal static class PublicAddresses
 {
-    /// <summary>https://www.iana.org/assignments/iana-ipv4-special-registry and its neighbour for IPv6, with the ranges that carry IPv4 addresses.</summary>
+    /// <summary>
+    /// The IANA special-purpose ranges (https://www.iana.org/assignments/iana-ipv4-special-registry and its IPv6 equivalent), including IPv6 ranges
+    /// that embed IPv4 addresses.
+    /// </summary>
     private static readonly IPNetwork[] Others = Array.ConvertAll(
         [
             "0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24",
@@ -20,7 +23,7 @@ internal static class PublicAddresses
         return !Array.Exists(Others, network => network.Contains(plain));
     }
 
-    /// <summary>True for what is reached on the own link alone, where machines in clouds find their own credentials.</summary>
+    /// <summary>Returns whether an address is link-local. Cloud instance metadata services expose credentials in this range.</summary>
     public static bool IsLinkLocal(IPAddress address)
     {
         var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;

@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace BleepStore.Events.Kafka;
 
-/// <summary>Topics of Apache Kafka and whatever else speaks its protocol.</summary>
+/// <summary>Defines the sink settings for Apache Kafka and compatible brokers.</summary>
 internal static class KafkaKind
 {
-    private const string NotInNative = "The native build of BleepStore has no sink for Kafka: run the one for .NET, or take another kind of broker.";
+    private const string NotInNative = "The native build of BleepStore does not support Kafka. Use the .NET build or a different broker.";
 
     public static readonly SinkKind Kind = new(
         "kafka",
@@ -23,8 +23,7 @@ internal static class KafkaKind
         Missing = RuntimeFeature.IsDynamicCodeSupported ? null : NotInNative,
     };
 
-    // The client library finds its functions by reflection and needs a native library beside the program. The compiler of native code leaves out what stands behind
-    // this question.
+    // The client uses reflection and needs a separate native library. This feature check lets Native AOT trim it.
     private static KafkaSink Create(SinkSettings settings) => RuntimeFeature.IsDynamicCodeSupported
         ? new KafkaSink(settings)
         : throw new NotSupportedException(NotInNative);

@@ -2,7 +2,7 @@ using Confluent.Kafka;
 
 namespace BleepStore.Events.Kafka;
 
-/// <summary>A producer of the client library, which connects by itself, retries what may succeed, and drops a message that waited too long.</summary>
+/// <summary>Wraps the Kafka client's producer, which handles connections, retries and message timeouts.</summary>
 internal sealed class KafkaProducer : IAsyncDisposable
 {
     private readonly IProducer<string, byte[]> _producer;
@@ -17,13 +17,13 @@ internal sealed class KafkaProducer : IAsyncDisposable
             .Build();
     }
 
-    /// <summary>What went wrong last between the producer and its brokers.</summary>
+    /// <summary>The most recent error reported by the client.</summary>
     public Error? LastError { get; private set; }
 
     public Task<DeliveryResult<string, byte[]>> ProduceAsync(string topic, Message<string, byte[]> message, CancellationToken cancellationToken)
         => _producer.ProduceAsync(topic, message, cancellationToken).WaitAsync(2 * _patience, cancellationToken);
 
-    // A message without an end by then would never get one.
+    // Flush first, because pending deliveries would never complete after disposal.
     public async ValueTask DisposeAsync() => await Task.Run(() =>
     {
         _producer.Flush(_patience);

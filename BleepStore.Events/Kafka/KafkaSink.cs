@@ -3,10 +3,10 @@ using Confluent.Kafka;
 
 namespace BleepStore.Events.Kafka;
 
-/// <summary>Sends events to topics, keyed by subject, and takes them for delivered when all replicas in sync have them.</summary>
+/// <summary>Publishes events to Kafka, keyed by subject, and waits for all in-sync replicas to acknowledge them.</summary>
 internal sealed class KafkaSink : IEventSink
 {
-    // The broker is asked whether it takes a message, not the client.
+    // Set high so that the broker, not the client, enforces the size limit.
     private const int MaxMessageBytes = 100_000_000;
 
     private readonly BrokerConnection<KafkaProducer> _connection;
@@ -58,7 +58,8 @@ internal sealed class KafkaSink : IEventSink
             var isLate = error is { Code: ErrorCode.Local_MsgTimedOut };
             if (producer is not null && !isLate)
             {
-                // Brokers know by a count what they have; after an error it may be wrong for good: https://github.com/confluentinc/confluent-kafka-dotnet/issues/2519
+                // After an error, the idempotent producer's sequence number may be permanently wrong:
+                // https://github.com/confluentinc/confluent-kafka-dotnet/issues/2519
                 _connection.Discard(producer);
             }
 
@@ -105,7 +106,7 @@ internal sealed class KafkaSink : IEventSink
         ],
     };
 
-    // With a topic for each type, one that is missing or closed to us says nothing about the others.
+    // With one topic per event type, a missing or unauthorized topic affects only some messages.
     private bool IsAbout(ErrorCode code) => code switch
     {
         ErrorCode.MsgSizeTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidMsg or ErrorCode.InvalidRecord => true,

@@ -4,17 +4,15 @@ using Confluent.Kafka;
 
 namespace BleepStore.Events.Kafka;
 
-/// <summary>
-/// Finds the native library of Kafka's client: that which comes with the store before one of the system's packages, which may be of any version.
-/// </summary>
+/// <summary>Locates librdkafka, preferring the bundled copy to a system copy of unknown version.</summary>
 internal static class NativeLibraries
 {
     private const string Name = "librdkafka";
 
-    /// <summary>Where the packages of Linux distributions and of Homebrew have it, beside the places that are searched anyway.</summary>
+    /// <summary>The library names used by Linux distributions and Homebrew.</summary>
     private static readonly string[] SystemNames = [Name + ".so.1", "/opt/homebrew/lib/librdkafka.dylib"];
 
-    /// <summary>Has to be called once, before the client is used.</summary>
+    /// <summary>Registers the resolver. Call this once before using the Kafka client.</summary>
     public static void Register()
     {
         try
@@ -23,11 +21,11 @@ internal static class NativeLibraries
         }
         catch (InvalidOperationException)
         {
-            // The program that the store runs in has its own way, which counts.
+            // The host application has already registered its own resolver.
         }
     }
 
-    /// <summary>A resolver of <see cref="NativeLibrary"/>.</summary>
+    /// <summary>The <see cref="NativeLibrary"/> import resolver.</summary>
     public static nint Load(string name, Assembly assembly, DllImportSearchPath? searchPath)
     {
         var library = nint.Zero;

@@ -4,12 +4,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Messages;
 
-/// <summary>The store's own events, of buckets, uploads and objects alike.</summary>
+/// <summary>Serializes BleepStore's native bucket, upload and object events.</summary>
 public static class EventEnvelope
 {
     private const string Source = "bleepstore";
 
-    /// <summary>Writes an event; of a request that removed many objects, all of its rows.</summary>
+    /// <summary>Writes one event. For a batch delete, pass all of its rows.</summary>
     public static void Write(Utf8JsonWriter json, ImmutableArray<OutboxEvent> rows)
     {
         var row = rows[0];
@@ -23,7 +23,7 @@ public static class EventEnvelope
         json.WriteEndObject();
     }
 
-    /// <summary>The same as CloudEvents 1.0 has it, in its structured mode.</summary>
+    /// <summary>Writes one event in CloudEvents 1.0 structured mode.</summary>
     public static void WriteAsCloudEvent(Utf8JsonWriter json, ImmutableArray<OutboxEvent> rows)
     {
         var row = rows[0];

@@ -6,16 +6,16 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Messages;
 
-/// <summary>Makes the messages that brokers get out of the rows of the outbox.</summary>
+/// <summary>Converts outbox rows to broker messages.</summary>
 public sealed class EventFormatter(S3EventRecord records)
 {
-    // Brokers and queues are no web pages: names stay readable.
+    // Messages are not embedded in HTML, so use relaxed escaping to keep names readable.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>True to write the store's own events as CloudEvents 1.0; those of S3 stay as AWS has them.</summary>
+    /// <summary>True to format native events as CloudEvents 1.0. S3 notifications always use the AWS format.</summary>
     public bool UsesCloudEvents { get; init; }
 
-    /// <summary>The message for a row; for the store's own event of many removed objects, for all rows of its command.</summary>
+    /// <summary>Formats one row, or all rows of a native batch delete event, as a message.</summary>
     public EventMessage Format(ImmutableArray<OutboxEvent> rows)
     {
         var row = rows[0];

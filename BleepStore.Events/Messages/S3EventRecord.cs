@@ -6,13 +6,13 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Messages;
 
 /// <summary>
-/// Events as S3 sends them: https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-content-structure.html
+/// Serializes events in the S3 notification format: https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-content-structure.html
 /// </summary>
 /// <param name="region">The store's region.</param>
-/// <param name="hostId">The <c>x-amz-id-2</c> that a request was answered with, by its id.</param>
+/// <param name="hostId">Maps a request id to its <c>x-amz-id-2</c> response header.</param>
 public sealed class S3EventRecord(string region, Func<string, string> hostId)
 {
-    /// <summary>Name of the event by which a new configuration is tried.</summary>
+    /// <summary>The event sent to test a new notification configuration.</summary>
     public const string TestEvent = "s3:TestEvent";
 
     private const string EmptyETag = "d41d8cd98f00b204e9800998ecf8427e";
@@ -54,10 +54,10 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         json.WriteEndObject();
     }
 
-    /// <summary>The order of events of one key: all have the same length, so texts sort as the numbers.</summary>
+    /// <summary>Formats the sequencer that orders a key's events. Its width is fixed, so it sorts correctly as a string.</summary>
     public static string Sequencer(OutboxEvent row) => row.Order.ToString("X16", CultureInfo.InvariantCulture);
 
-    /// <summary>The time as S3 writes it.</summary>
+    /// <summary>Formats a timestamp as in S3 notifications.</summary>
     public static string Format(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     private static void WriteKey(Utf8JsonWriter json, OutboxEvent row)
@@ -110,7 +110,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         ? "2.1"
         : "2.3";
 
-    // As HTML forms encode it, but for the slashes.
+    // Uses form URL encoding, except that slashes are not escaped.
     private static string EncodeKey(string key)
     {
         var text = new StringBuilder(key.Length + 16);

@@ -1,13 +1,13 @@
 namespace BleepStore.Events.Nats;
 
-/// <summary>Streams of NATS.</summary>
+/// <summary>Defines the sink settings for NATS JetStream.</summary>
 internal static class NatsKind
 {
     public static readonly SinkKind Kind = new(
         "nats",
         [
-            new("url", "nats://127.0.0.1:4222", "nats://[USER:PASSWORD@]HOST[:PORT] or tls://…, several with commas between them", text => text.Split(',').All(IsUrl)) { IsSecret = true },
-            new("credentials_file", null, "the path of a file that is there", File.Exists),
+            new("url", "nats://127.0.0.1:4222", "a comma-separated list of nats://[USER:PASSWORD@]HOST[:PORT] or tls://… URLs", text => text.Split(',').All(IsUrl)) { IsSecret = true },
+            new("credentials_file", null, "the path of an existing file", File.Exists),
             SinkValues.Topic("subject_prefix", "bleepstore"),
             SinkValues.Topic("stream", "bleepstore"),
         ],

@@ -4,7 +4,7 @@ using NATS.Client.JetStream.Models;
 
 namespace BleepStore.Events.Nats;
 
-/// <summary>One connection to a server, from its first message to the moment that it breaks. The client would wait for answers that the next one cannot bring.</summary>
+/// <summary>A single NATS connection. Pending publishes are canceled on disconnect, because their acknowledgments cannot arrive on a new connection.</summary>
 internal sealed class NatsSession : IAsyncDisposable
 {
     private readonly NatsConnection _connection;
@@ -20,7 +20,7 @@ internal sealed class NatsSession : IAsyncDisposable
 
     public bool IsOpen => !_broken.IsCancellationRequested;
 
-    /// <summary>Publishes, and waits for the answer of the stream.</summary>
+    /// <summary>Publishes a message and waits for the JetStream acknowledgment.</summary>
     public async Task<PubAckResponse> PublishAsync(string subject, EventMessage message, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _broken.Token);

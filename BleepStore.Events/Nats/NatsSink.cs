@@ -4,7 +4,7 @@ using NATS.Client.JetStream.Models;
 
 namespace BleepStore.Events.Nats;
 
-/// <summary>Publishes events to a stream of JetStream, which drops an event that it was given twice within its window.</summary>
+/// <summary>Publishes events to JetStream, which deduplicates them by id within the stream's duplicate window.</summary>
 internal sealed class NatsSink : IEventSink
 {
     private const int MessageTooLarge = 10054;
@@ -32,7 +32,7 @@ internal sealed class NatsSink : IEventSink
             _options = _options with { AuthOpts = _options.AuthOpts with { CredsFile = file } };
         }
 
-        // The next event connects again, and makes a stream again that may be gone.
+        // After a disconnect, the next publish reconnects and recreates the stream if needed.
         _connection = new BrokerConnection<NatsSession>(ConnectAsync, session => session.IsOpen, e => Unavailable(e, session: null));
     }
 
@@ -46,7 +46,7 @@ internal sealed class NatsSink : IEventSink
             if (answer.Error is { } error)
             {
                 throw error.ErrCode == MessageTooLarge
-                    ? SinkConventions.Refused(_broker, error.Description ?? "it is too large")
+                    ? SinkConventions.Refused(_broker, error.Description ?? "the message is too large")
                     : new NatsJSApiException(error);
             }
         }
@@ -72,7 +72,7 @@ internal sealed class NatsSink : IEventSink
 
     private async Task<NatsSession> ConnectAsync(CancellationToken cancellationToken)
     {
-#pragma warning disable CA2000 // The session takes it over.
+#pragma warning disable CA2000 // The session takes ownership.
         var connection = new NatsConnection(_options);
 #pragma warning restore CA2000
         try
@@ -94,12 +94,12 @@ internal sealed class NatsSink : IEventSink
         }
     }
 
-    // The client tells only its log why it cannot connect, unless the server answered.
+    // Unless the server responded, the client logs the cause of a connection failure but omits it from the exception.
     private static string Describe(Exception exception, NatsSession? session) => exception switch
     {
-        OperationCanceledException => session is { IsOpen: false } ? "the connection broke" : "it does not answer in time",
-        NatsNoRespondersException or NatsJSPublishNoResponseException => "it has no JetStream, or no stream for them",
-        NatsException { InnerException: null } when session is null => "nobody answers there",
+        OperationCanceledException => session is { IsOpen: false } ? "the connection was lost" : "the request timed out",
+        NatsNoRespondersException or NatsJSPublishNoResponseException => "JetStream is disabled or no stream matches the subject",
+        NatsException { InnerException: null } when session is null => "the connection failed",
         _ => SinkConventions.CauseOf(exception),
     };
 }

@@ -3,7 +3,7 @@ using RabbitMQ.Client.Exceptions;
 
 namespace BleepStore.Events.RabbitMq;
 
-/// <summary>An open way to an exchange that is there.</summary>
+/// <summary>A RabbitMQ connection and channel for publishing to a declared exchange.</summary>
 internal sealed class RabbitMqChannel : IAsyncDisposable
 {
     private readonly IConnection _connection;
@@ -24,17 +24,14 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
         };
     }
 
-    /// <summary>Publishes with confirmations, which it keeps track of.</summary>
+    /// <summary>The channel, with publisher confirms and confirm tracking enabled.</summary>
     public IChannel Channel { get; }
 
-    /// <summary>Why the broker takes nothing from anybody at present: low on memory or disk.</summary>
+    /// <summary>The reason the broker is blocking publishers, such as a memory or disk alarm; otherwise null.</summary>
     public string? BlockedBecause { get; private set; }
 
-    /// <summary>Connects, and declares what is not there yet. Whoever runs the broker may have declared it otherwise, which is left as it is.</summary>
-    /// <param name="factory">How to connect.</param>
-    /// <param name="exchange">The exchange.</param>
+    /// <summary>Connects and declares the exchange and queue if they do not exist. Existing declarations are left unchanged.</summary>
     /// <param name="queue">A queue that gets all events, or null.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
     public static async Task<RabbitMqChannel> OpenAsync(ConnectionFactory factory, string exchange, string? queue, CancellationToken cancellationToken)
     {
         var connection = await factory.CreateConnectionAsync(cancellationToken);
@@ -49,7 +46,8 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
             {
                 async Task CreateQueueAsync(IChannel channel)
                 {
-                    // Of the type that the broker gives its queues. A new quorum queue would lose what it confirmed, if the broker were killed in its first seconds.
+                    // Use the broker's default queue type. A new quorum queue can lose confirmed messages if the broker is killed within seconds of
+                    // creating it.
                     await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, cancellationToken: cancellationToken);
                     await channel.QueueBindAsync(queue, exchange, "#", cancellationToken: cancellationToken);
                 }
@@ -73,7 +71,7 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
         await _connection.DisposeAsync();
     }
 
-    // The broker closes a channel that asks for what is not there.
+    // A failed passive declare closes its channel, so each step uses a new one.
     private static async Task DeclareAsync(IConnection connection, Func<IChannel, Task> find, Func<IChannel, Task> create, CancellationToken cancellationToken)
     {
         try

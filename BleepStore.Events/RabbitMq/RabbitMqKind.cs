@@ -1,9 +1,9 @@
 namespace BleepStore.Events.RabbitMq;
 
-/// <summary>Exchanges of RabbitMQ and whatever else speaks AMQP 0-9-1.</summary>
+/// <summary>Defines the sink settings for RabbitMQ and other AMQP 0-9-1 brokers.</summary>
 internal static class RabbitMqKind
 {
-    /// <summary>The queue that stands for none.</summary>
+    /// <summary>The queue setting value that disables queue creation.</summary>
     public const string NoQueue = "none";
 
     public static readonly SinkKind Kind = new(

@@ -5,7 +5,7 @@ using RabbitMQ.Client.Exceptions;
 
 namespace BleepStore.Events.RabbitMq;
 
-/// <summary>Publishes events to an exchange and waits until the broker has each on disk, in every queue that gets it.</summary>
+/// <summary>Publishes persistent messages to a RabbitMQ exchange and waits for publisher confirms.</summary>
 internal sealed partial class RabbitMqSink : IEventSink
 {
     private readonly BrokerConnection<RabbitMqChannel> _connection;
@@ -22,7 +22,7 @@ internal sealed partial class RabbitMqSink : IEventSink
             Uri = new Uri(settings.Get("url")),
             ClientProvidedName = "bleepstore",
 
-            // The next event connects again, and declares again what may be gone.
+            // After a disconnect, the next publish reconnects and redeclares the exchange and queue.
             AutomaticRecoveryEnabled = false,
             RequestedConnectionTimeout = SinkConventions.Patience,
             HandshakeContinuationTimeout = SinkConventions.Patience,
@@ -55,7 +55,7 @@ internal sealed partial class RabbitMqSink : IEventSink
         {
             if (connection is not null && e is OperationCanceledException)
             {
-                // A channel that met a queue without a leader may wait for it for good.
+                // A channel that published to a queue without a leader can hang indefinitely.
                 _connection.Discard(connection);
             }
 
@@ -79,7 +79,7 @@ internal sealed partial class RabbitMqSink : IEventSink
         Headers = new Dictionary<string, object?> { ["subject"] = message.Subject },
     };
 
-    // The broker closes the channel because of one message, and says so to all that were on their way.
+    // An oversized message closes the channel and fails all in-flight publishes, so check whether this message was the cause.
     private static bool IsTooLarge(OperationInterruptedException exception, EventMessage message)
         => exception.ShutdownReason is { ReplyCode: Constants.PreconditionFailed, ReplyText: var text }
             && MaxSize().Match(text) is { Success: true } match && message.Body.Length > long.Parse(match.Groups["size"].ValueSpan, CultureInfo.InvariantCulture);
@@ -89,10 +89,10 @@ internal sealed partial class RabbitMqSink : IEventSink
 
     private static string Describe(Exception exception, RabbitMqChannel? connection) => exception switch
     {
-        PublishException => "a queue refuses it, which may be full",
+        PublishException => "a queue rejected the message and may be full",
         OperationInterruptedException { ShutdownReason.ReplyText: { Length: > 0 } text } => text,
-        _ when exception.GetBaseException() is AuthenticationFailureException => "it refuses the user or the password",
-        OperationCanceledException => connection?.BlockedBecause ?? "it does not answer in time",
+        _ when exception.GetBaseException() is AuthenticationFailureException => "authentication failed; check the user name and password",
+        OperationCanceledException => connection?.BlockedBecause ?? "the request timed out",
         _ => SinkConventions.CauseOf(exception),
     };
 

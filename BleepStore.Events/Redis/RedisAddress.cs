@@ -3,8 +3,8 @@ using StackExchange.Redis;
 namespace BleepStore.Events.Redis;
 
 /// <summary>
-/// Reads addresses of Redis in the form of https://www.iana.org/assignments/uri-schemes/prov/redis, and in that of the client library:
-/// https://stackexchange.github.io/StackExchange.Redis/Configuration
+/// Parses Redis URLs (https://www.iana.org/assignments/uri-schemes/prov/redis) and StackExchange.Redis connection strings
+/// (https://stackexchange.github.io/StackExchange.Redis/Configuration).
 /// </summary>
 internal static class RedisAddress
 {
@@ -20,8 +20,8 @@ internal static class RedisAddress
         }
     }
 
-    /// <summary>What the client makes of it.</summary>
-    /// <exception cref="FormatException">It is no address.</exception>
+    /// <summary>Converts an address to client options.</summary>
+    /// <exception cref="FormatException">The address is invalid.</exception>
     public static ConfigurationOptions Parse(string text)
     {
         if (!text.Contains("://", StringComparison.Ordinal))
@@ -31,14 +31,14 @@ internal static class RedisAddress
 
         if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url.Scheme is not ("redis" or "rediss") || url.Host.Length == 0 || url.Query.Length > 0)
         {
-            throw new FormatException("This is no address of a Redis server.");
+            throw new FormatException("Invalid Redis URL.");
         }
 
         var options = new ConfigurationOptions { Ssl = url.Scheme == "rediss" };
         options.EndPoints.Add(url.IdnHost, url.IsDefaultPort ? 6379 : url.Port);
         if (url.AbsolutePath.Trim('/') is { Length: > 0 } database)
         {
-            options.DefaultDatabase = int.TryParse(database, out var number) ? number : throw new FormatException("The path of the address must be the number of a database.");
+            options.DefaultDatabase = int.TryParse(database, out var number) ? number : throw new FormatException("The Redis URL path must be a database number.");
         }
 
         if (url.UserInfo.Split(':', 2) is [var user, var password])

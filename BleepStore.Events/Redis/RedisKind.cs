@@ -1,6 +1,6 @@
 namespace BleepStore.Events.Redis;
 
-/// <summary>Streams of Redis, Valkey and whatever else speaks their protocol.</summary>
+/// <summary>Defines the sink settings for Redis, Valkey and compatible servers.</summary>
 internal static class RedisKind
 {
     public static readonly SinkKind Kind = new(

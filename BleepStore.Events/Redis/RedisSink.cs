@@ -3,9 +3,7 @@ using StackExchange.Redis;
 
 namespace BleepStore.Events.Redis;
 
-/// <summary>
-/// Adds events to a stream. The client library connects again by itself and fails what was on its way when a connection broke; it repeats nothing.
-/// </summary>
+/// <summary>Appends events to a Redis stream. The client reconnects automatically but fails in-flight commands instead of retrying them.</summary>
 internal sealed class RedisSink : IEventSink
 {
     private readonly BrokerConnection<ConnectionMultiplexer> _connection;
@@ -49,7 +47,7 @@ internal sealed class RedisSink : IEventSink
         }
         catch (RedisServerException e) when (e.Message.Contains("invalid bulk length", StringComparison.OrdinalIgnoreCase))
         {
-            // Nothing but its size makes Redis refuse an entry and take the next.
+            // An oversized entry is the only message-specific error in Redis.
             throw SinkConventions.Refused(Broker, e.Message, e);
         }
         catch (Exception e) when (e is RedisException or TimeoutException)
@@ -73,7 +71,7 @@ internal sealed class RedisSink : IEventSink
         maxLength: _maxLength,
         useApproximateMaxLength: true);
 
-    // WAIT speaks of what its own connection wrote; the commands of a batch go over one connection, one behind the other.
+    // WAIT covers only writes on its own connection. A batch sends both commands in order on the same connection.
     private async Task AddAndCopyAsync(IDatabase database, EventMessage message)
     {
         var batch = database.CreateBatch();
@@ -84,7 +82,7 @@ internal sealed class RedisSink : IEventSink
         var copies = (int)await copied;
         if (copies < _replicas)
         {
-            throw SinkConventions.Unavailable(Broker, string.Create(CultureInfo.InvariantCulture, $"{copies} replicas have the last one, and {_replicas} should"));
+            throw SinkConventions.Unavailable(Broker, string.Create(CultureInfo.InvariantCulture, $"only {copies} of {_replicas} required replicas acknowledged the event"));
         }
     }
 
@@ -93,9 +91,9 @@ internal sealed class RedisSink : IEventSink
     private static string Describe(Exception exception) => exception switch
     {
         RedisServerException => exception.Message,
-        TimeoutException => "it does not answer in time",
-        RedisConnectionException { FailureType: ConnectionFailureType.AuthenticationFailure } => "it refuses the user or the password, or TLS failed",
-        _ when exception.GetBaseException() is RedisConnectionException { FailureType: var type } => $"there is no connection ({type})",
+        TimeoutException => "the request timed out",
+        RedisConnectionException { FailureType: ConnectionFailureType.AuthenticationFailure } => "authentication failed; check the user name, password and TLS settings",
+        _ when exception.GetBaseException() is RedisConnectionException { FailureType: var type } => $"the connection failed ({type})",
         _ => SinkConventions.CauseOf(exception),
     };
 }

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace BleepStore.Events.Webhook;
 
-/// <summary>Signs requests so that receivers can check them with the libraries of https://www.standardwebhooks.com.</summary>
+/// <summary>Signs requests according to Standard Webhooks (https://www.standardwebhooks.com).</summary>
 internal static class WebhookSignature
 {
     private const string Prefix = "whsec_";
@@ -17,7 +17,7 @@ internal static class WebhookSignature
         return length is >= 24 and <= 64;
     }
 
-    /// <summary>The value of the header <c>webhook-signature</c>.</summary>
+    /// <summary>Computes the <c>webhook-signature</c> header.</summary>
     public static string Sign(byte[] secret, string id, long time, ReadOnlySpan<byte> body)
     {
         using var hash = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, secret);

@@ -5,7 +5,7 @@ using BleepStore.Events.Http;
 
 namespace BleepStore.Events.Webhook;
 
-/// <summary>Posts events to an address. Who configures it need not be who runs the machine, so inner addresses have to be allowed.</summary>
+/// <summary>Posts events to a URL. Private addresses require an opt-in, because the URL may come from someone other than the server's operator.</summary>
 internal sealed class WebhookSink : IEventSink
 {
     private const int MaxConnections = 64;
@@ -22,7 +22,7 @@ internal sealed class WebhookSink : IEventSink
         _url = new Uri(settings.Get("url"));
         _authorization = settings["authorization"];
         _secret = settings["secret"] is { } text && WebhookSignature.TryParseSecret(text, out var secret) ? secret : [];
-#pragma warning disable CA2000 // The client takes it over.
+#pragma warning disable CA2000 // The client takes ownership of the handler.
         _client = new HttpClient(CreateHandler(settings["proxy"], settings.IsOn("allow_private"))) { Timeout = SinkConventions.PatienceWithConfirmations };
 #pragma warning restore CA2000
     }
@@ -42,7 +42,7 @@ internal sealed class WebhookSink : IEventSink
         }
         catch (Exception e) when (e is HttpRequestException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
-            throw Unavailable(e is OperationCanceledException ? "it does not answer in time" : SinkConventions.CauseOf(e), e);
+            throw Unavailable(e is OperationCanceledException ? "the request timed out" : SinkConventions.CauseOf(e), e);
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class WebhookSink : IEventSink
         ConnectTimeout = SinkConventions.Patience,
         MaxConnectionsPerServer = MaxConnections,
 
-        // Names may move to other addresses.
+        // Recycle connections to pick up DNS changes.
         PooledConnectionLifetime = TimeSpan.FromMinutes(5),
         ConnectCallback = proxy is not null ? null : (context, token) => GuardedConnection.OpenAsync(
             context.DnsEndPoint, address => allowsPrivate ? !PublicAddresses.IsLinkLocal(address) : PublicAddresses.Contains(address), token),
@@ -94,10 +94,10 @@ internal sealed class WebhookSink : IEventSink
         var answer = string.Create(CultureInfo.InvariantCulture, $"{(int)status} {status}");
         return status switch
         {
-            HttpStatusCode.RequestTimeout or (HttpStatusCode)425 or HttpStatusCode.TooManyRequests => Unavailable($"it answers {answer}"),
-            >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError => SinkConventions.Refused(Receiver, $"it answers {answer}"),
-            >= HttpStatusCode.MultipleChoices and < HttpStatusCode.BadRequest => Unavailable($"it answers {answer}, and redirects are not followed"),
-            _ => Unavailable($"it answers {answer}"),
+            HttpStatusCode.RequestTimeout or (HttpStatusCode)425 or HttpStatusCode.TooManyRequests => Unavailable($"it returned {answer}"),
+            >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError => SinkConventions.Refused(Receiver, $"it returned {answer}"),
+            >= HttpStatusCode.MultipleChoices and < HttpStatusCode.BadRequest => Unavailable($"it returned {answer}, and redirects are not followed"),
+            _ => Unavailable($"it returned {answer}"),
         };
     }
 
