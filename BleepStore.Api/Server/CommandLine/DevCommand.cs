@@ -14,9 +14,9 @@ internal sealed class DevCommand(CommandBuilder cli)
     private const int PortsPerNode = 10;
     private const int ClusterPorts = 3;
 
-    private readonly Option<int> _nodes = new("--nodes") { Description = "How many machines: 1, 3, 5 or 7", HelpName = "N", DefaultValueFactory = _ => 3 };
-    private readonly Option<string> _data = new("--data") { Description = "Folder with one folder for each (default: ./data-dev)", HelpName = "DIR", DefaultValueFactory = _ => "./data-dev" };
-    private readonly Option<int> _port = new("--port") { Description = "Port of the first; the next ones are 10 apart", HelpName = "PORT", DefaultValueFactory = _ => 9000 };
+    private readonly Option<int> _nodes = new("--nodes") { Description = "Number of nodes: 1, 3, 5 or 7", HelpName = "N", DefaultValueFactory = _ => 3 };
+    private readonly Option<string> _data = new("--data") { Description = "Parent directory for the nodes' data directories", HelpName = "DIR", DefaultValueFactory = _ => "./data-dev" };
+    private readonly Option<int> _port = new("--port") { Description = "S3 port of the first node; each additional node adds 10", HelpName = "PORT", DefaultValueFactory = _ => 9000 };
 
     public Command Create() => cli.Create(
         "dev",
