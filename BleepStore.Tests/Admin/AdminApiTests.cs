@@ -234,7 +234,7 @@ public sealed class AdminApiTests
         {
             using var answer = await client.DeleteAsync($"/admin/credentials/{accessKey}", Token);
             answer.StatusCode.ShouldBe(HttpStatusCode.Conflict);
-            (await answer.Content.ReadAsStringAsync(Token)).ShouldContain("stands in the configuration");
+            (await answer.Content.ReadAsStringAsync(Token)).ShouldContain("is defined in the configuration");
         }
 
         (await PutStatusAsync(client, server.AccessKey, active: false)).StatusCode.ShouldBe(HttpStatusCode.Conflict);

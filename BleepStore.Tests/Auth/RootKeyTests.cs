@@ -164,7 +164,7 @@ public sealed class RootKeyTests : IDisposable
     {
         var key = RootKey.Generate();
         var wrapped = key.Wrap("secret"u8, "credential/alice");
-        Should.Throw<RootKeyException>(() => key.Unwrap(wrapped, "credential/bob")).Message.ShouldContain("belongs to something else");
+        Should.Throw<RootKeyException>(() => key.Unwrap(wrapped, "credential/bob")).Message.ShouldContain("belongs to another record");
     }
 
     [Fact]

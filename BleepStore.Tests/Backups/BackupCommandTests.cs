@@ -129,7 +129,7 @@ public sealed class BackupCommandTests : IDisposable
         await _bed.BackUpAsync(server: null);
         var (exitCode, _, errors) = await _bed.Source.RunAsync("restore", _bed.Target);
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
-        errors.ShouldContain("There is a store already");
+        errors.ShouldContain("A store already exists");
         (exitCode, _, errors) = await _bed.Restored.RunAsync("restore", _bed.Target);
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
         errors.ShouldContain("needs the root key");
@@ -180,7 +180,7 @@ public sealed class BackupCommandTests : IDisposable
         (await RunAsync("restore")).ShouldBe((ExitCodes.Success, ""));
         var (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
-        errors.ShouldContain("There is a store already");
+        errors.ShouldContain("A store already exists");
         (await RunAsync("fsck")).ShouldBe((ExitCodes.Success, ""));
         await using (var server = await StartAsync())
         {
@@ -194,10 +194,10 @@ public sealed class BackupCommandTests : IDisposable
             await metadata.ExecuteAsync(new StartBoot { Time = DateTimeOffset.UnixEpoch, Node = uint.MaxValue, RootHighestBoot = 0 }, Token);
         }
 
-        (await Should.ThrowAsync<StartException>(StartAsync)).Message.ShouldContain("has not come to its end");
+        (await Should.ThrowAsync<StartException>(StartAsync)).Message.ShouldContain("is incomplete");
         (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
-        errors.ShouldContain("has not come to its end");
+        errors.ShouldContain("is incomplete");
 
         async Task<(int ExitCode, string Errors)> RunAsync(string command)
         {

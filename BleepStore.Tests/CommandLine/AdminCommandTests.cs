@@ -53,11 +53,11 @@ public sealed class AdminCommandTests
         var (exitCode, output, errors) = await RunOnAsync(server, adminToken: null, "user", "show", "nobody");
 
         (exitCode, output).ShouldBe((1, ""));
-        errors.Trim().ShouldBe("bleepstore: The server refuses (404): There is no user nobody.");
+        errors.Trim().ShouldBe("bleepstore: Request failed (404): The user nobody does not exist.");
         (await RunOnAsync(server, "a-wrong-token-of-16-or-more", "user", "list")).ExitCode.ShouldBe(1);
         (await RunOnAsync(server, adminToken: null, "user", "policy", "put", "x", "p", "/nowhere.json")).ExitCode.ShouldBe(2);
         (await RunAsync([], "user", "list", "--url", "nowhere")).ExitCode.ShouldBe(2);
-        (await RunAsync([], "user", "list", "--url", "http://127.0.0.1:1")).Errors.ShouldStartWith("bleepstore: There is no answer from the admin API");
+        (await RunAsync([], "user", "list", "--url", "http://127.0.0.1:1")).Errors.ShouldStartWith("bleepstore: Cannot connect to the admin API");
     }
 
     private static Task<(int ExitCode, string Output, string Errors)> RunOnAsync(TestServer server, string? adminToken, params string[] arguments)

@@ -14,11 +14,11 @@ public sealed class BucketCommandTests
         (await server.Client.ListBucketsAsync(TestContext.Current.CancellationToken)).Buckets.ShouldHaveSingleItem().BucketName.ShouldBe("photos");
         (await RunAsync("list")).Output.ShouldStartWith("{\"buckets\":[{\"name\":\"photos\",\"created\":\"20");
 
-        (await RunAsync("create", "Not_A_Name")).Errors.ShouldStartWith("bleepstore: The server refuses (400): ");
+        (await RunAsync("create", "Not_A_Name")).Errors.ShouldStartWith("bleepstore: Request failed (400): ");
         (await RunAsync("delete", "photos")).ShouldBe((0, "", ""));
         var again = await RunAsync("delete", "photos");
         again.ExitCode.ShouldBe(1);
-        again.Errors.ShouldStartWith("bleepstore: The server refuses (404): ");
+        again.Errors.ShouldStartWith("bleepstore: Request failed (404): ");
 
         async Task<(int ExitCode, string Output, string Errors)> RunAsync(params string[] arguments)
         {

@@ -25,11 +25,11 @@ public sealed class CommandLineRunTests
     }
 
     [Theory]
-    [InlineData("--port", "abc", "bleepstore: server.port = abc (--port): must be a port number from 0 (any free one) to 65535.")]
+    [InlineData("--port", "abc", "bleepstore: server.port = abc (--port): must be a port number from 0 (any free port) to 65535.")]
     [InlineData("--log-level", "loud", "bleepstore: logging.level = loud (--log-level): must be trace or debug or info")]
     [InlineData("--log-format", "xml", "bleepstore: logging.format = xml (--log-format): must be text or json.")]
     [InlineData("--max-object-size", "0", "bleepstore: server.max_object_size = 0 (--max-object-size): must be a size from 1 to 5GiB")]
-    [InlineData("--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: there is no such file.")]
+    [InlineData("--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: no such file.")]
     public async Task A_wrong_value_is_one_line_and_ends_with_2(string option, string value, string line)
     {
         foreach (var arguments in new[] { new[] { option, value }, ["serve", option, value], ["serve", $"{option}={value}"] })
@@ -53,9 +53,9 @@ public sealed class CommandLineRunTests
 
     [Theory]
     [InlineData("bleepstore: user needs a command.", "user")]
-    [InlineData("bleepstore: there is no command user lst; did you mean list? It takes list, create, show, delete, key, group, policy (bleepstore user --help tells more)", "user", "lst")]
-    [InlineData("bleepstore: there is no command user policy frob. It takes list, put, delete, attach, detach (bleepstore user policy --help tells more)", "user", "policy", "frob")]
-    [InlineData("bleepstore: key needs a command. It takes show, rotate (bleepstore key --help tells more)", "key")]
+    [InlineData("bleepstore: unknown command user lst; did you mean list? Available commands: list, create, show, delete, key, group, policy (see bleepstore user --help)", "user", "lst")]
+    [InlineData("bleepstore: unknown command user policy frob. Available commands: list, put, delete, attach, detach (see bleepstore user policy --help)", "user", "policy", "frob")]
+    [InlineData("bleepstore: key needs a command. Available commands: show, rotate (see bleepstore key --help)", "key")]
     public async Task A_wrong_or_missing_verb_is_told_with_those_that_there_are(string line, params string[] arguments)
     {
         var (exitCode, output, errors) = await RunAsync(arguments);

@@ -21,7 +21,7 @@ public sealed class HealthCommandTests
 
         var (exitCode, errors) = await RunAsync([], "health", "--url", url);
         exitCode.ShouldBe(1);
-        errors.ShouldStartWith($"bleepstore: There is no answer from {url}");
+        errors.ShouldStartWith($"bleepstore: Cannot connect to {url}");
         (await RunAsync([], "health", "--url", "nowhere")).ExitCode.ShouldBe(2);
     }
 

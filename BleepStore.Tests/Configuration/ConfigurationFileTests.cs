@@ -52,23 +52,23 @@ public sealed class ConfigurationFileTests
     [InlineData("auth:\n  secret_key: ${EMPTY}", "auth.secret_key (F:2): must be 8 to 256 visible ASCII characters.")]
     [InlineData("auth:\n  secret_key: !secret12", "auth.secret_key (F:2): a value that begins with an exclamation mark is a tag in YAML; put it in quotes.")]
     [InlineData("auth:\n  secret_key: &secret12", "auth.secret_key (F:2): a value that begins with & is an anchor in YAML; put it in quotes.")]
-    [InlineData("server:\n  port:19100", "server (F:2): port needs a colon and a space behind it, as in 'port: value'.")]
-    [InlineData("server:\n  port:19100\n  region: us-east-1", "P:2: this is not YAML: port needs a colon and a space behind it, as in 'port: value'.")]
-    [InlineData("server:\n  region: us-east-1\n  port:19100", "P:3: this is not YAML: port needs a colon and a space behind it, as in 'port: value'.")]
-    [InlineData("server:\n  region: us-east-1\n  port:19100\n  host: 127.0.0.1", "P:3: this is not YAML: port needs a colon and a space behind it, as in 'port: value'.")]
-    [InlineData("auth:\n  secret_key:hidden12\n  access_key: ann", "P:2: this is not YAML: secret_key needs a colon and a space behind it, as in 'secret_key: value'.")]
-    [InlineData("server:\n\tport: 1", "P:2: this is not YAML: the line is indented with a tab, where YAML takes spaces only.")]
-    [InlineData("server:\n  port: 1\n\thost: a", "P:3: this is not YAML: the line is indented with a tab, where YAML takes spaces only.")]
-    [InlineData("auth:\n  secret_key: *secret12", "P:2: this is not YAML: a value that begins with * is a reference; put it in quotes.")]
-    [InlineData("auth:\n  secret_key: @secret12", "P:2: this is not YAML: a value cannot begin like this; put it in quotes.")]
-    [InlineData("auth:\n  access_key: ann\n    secret_key secret12", "auth.access_key (F:3): secret_key needs a colon and a space behind it, as in 'secret_key: value'.")]
-    [InlineData("server:\n : port: 1\n  host: a", "P:1: this is not YAML: somewhere a colon, a question mark or a bracket stands alone; a text with one needs quotes.")]
+    [InlineData("server:\n  port:19100", "server (F:2): port needs a colon and a space after it, as in 'port: value'.")]
+    [InlineData("server:\n  port:19100\n  region: us-east-1", "P:2: invalid YAML: port needs a colon and a space after it, as in 'port: value'.")]
+    [InlineData("server:\n  region: us-east-1\n  port:19100", "P:3: invalid YAML: port needs a colon and a space after it, as in 'port: value'.")]
+    [InlineData("server:\n  region: us-east-1\n  port:19100\n  host: 127.0.0.1", "P:3: invalid YAML: port needs a colon and a space after it, as in 'port: value'.")]
+    [InlineData("auth:\n  secret_key:hidden12\n  access_key: ann", "P:2: invalid YAML: secret_key needs a colon and a space after it, as in 'secret_key: value'.")]
+    [InlineData("server:\n\tport: 1", "P:2: invalid YAML: the line is indented with a tab; YAML requires spaces.")]
+    [InlineData("server:\n  port: 1\n\thost: a", "P:3: invalid YAML: the line is indented with a tab; YAML requires spaces.")]
+    [InlineData("auth:\n  secret_key: *secret12", "P:2: invalid YAML: a value that begins with * is a reference; put it in quotes.")]
+    [InlineData("auth:\n  secret_key: @secret12", "P:2: invalid YAML: the value starts with a reserved character; put it in quotes.")]
+    [InlineData("auth:\n  access_key: ann\n    secret_key secret12", "auth.access_key (F:3): secret_key needs a colon and a space after it, as in 'secret_key: value'.")]
+    [InlineData("server:\n : port: 1\n  host: a", "P:1: invalid YAML: found a stray colon, question mark or bracket; a value that contains one needs quotes.")]
     [InlineData("auth:\n  secret_key: #secret12", "auth.secret_key (F:2): a value that begins with # is a comment in YAML; put it in quotes.")]
-    [InlineData("auth:\n  secret_key: {secret12}", "auth.secret_key (F:2) takes one value; a text that begins with a bracket needs quotes.")]
-    [InlineData("auth:\n  secret_key: [secret12]", "auth.secret_key (F:2) takes one value; a text that begins with a bracket needs quotes.")]
-    [InlineData("auth:\n  secret_key: [secret12\n  access_key: ann", "P:2: this is not YAML: a bracket is not closed; a value that begins with one needs quotes.")]
+    [InlineData("auth:\n  secret_key: {secret12}", "auth.secret_key (F:2) takes one value; quote strings that begin with a bracket.")]
+    [InlineData("auth:\n  secret_key: [secret12]", "auth.secret_key (F:2) takes one value; quote strings that begin with a bracket.")]
+    [InlineData("auth:\n  secret_key: [secret12\n  access_key: ann", "P:2: invalid YAML: a bracket is not closed; a value that begins with one needs quotes.")]
     [InlineData("auth:\n  access_key: ann\n  secret_key: se: cret12",
-        "P:3: this is not YAML: a value with a colon and a space in it needs quotes, and the keys of a section begin in the same column.")]
+        "P:3: invalid YAML: quote values that contain a colon and a space, and indent all keys of a section equally.")]
     public void What_YAML_reads_otherwise_than_its_writer_is_told_with_its_line_and_without_its_value(string yaml, string line)
     {
         using var file = new TemporaryFile(yaml);
@@ -96,7 +96,7 @@ public sealed class ConfigurationFileTests
         using var file = new TemporaryFile("");
         File.WriteAllText(file.Path, "auth:\n  users:\n    - display_name: Jürgen", Encoding.Latin1);
         Should.Throw<ConfigurationException>(() => Load(file)).Lines.ShouldBe([
-            $"{file.Path}:3: the character in column 22 is not UTF-8, as in files that were saved in Windows-1252 or Latin-1: save the file as UTF-8."]);
+            $"{file.Path}:3: the character in column 22 is not UTF-8 (possibly Windows-1252 or Latin-1); save the file as UTF-8."]);
     }
 
     private static BleepStoreOptions Load(string yaml)

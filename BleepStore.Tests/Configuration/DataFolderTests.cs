@@ -23,7 +23,7 @@ public sealed class DataFolderTests : IDisposable
         Load(("storage:local:root_dir", "/disk/objects")).Metadata.SqlitePath.ShouldBe("./data/metadata.db");
         Load(("data", "/srv/data"), ("metadata:sqlite:path", "/srv/data/../data/metadata.db")).Storage.LocalRoot.ShouldBe("/srv/data/objects");
         Should.Throw<ConfigurationException>(() => Load(("data", "/srv/data"), ("storage:local:root_dir", "/disk/objects"))).Lines.ShouldBe([
-            "storage.local.root_dir = /disk/objects (test): contradicts data = /srv/data (test), by which it is /srv/data/objects; leave out one of the two."]);
+            "storage.local.root_dir = /disk/objects (test): conflicts with data = /srv/data (test), which implies /srv/data/objects; remove one of the two settings."]);
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class DataFolderTests : IDisposable
         var options = LoadInCheckout();
         options.Metadata.SqlitePath.ShouldBe(In("BleepStore.Api/data/metadata.db"));
         options.Storage.LocalRoot.ShouldBe(In("BleepStore.Api/data/objects"));
-        options.Warnings.ShouldHaveSingleItem().ShouldStartWith($"the store in {In("BleepStore.Api/data")} is opened.");
+        options.Warnings.ShouldHaveSingleItem().ShouldStartWith($"using the existing store in {In("BleepStore.Api/data")}.");
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class DataFolderTests : IDisposable
         MakeStore("data");
         var options = LoadInCheckout();
         options.Metadata.SqlitePath.ShouldBe(In("data/metadata.db"));
-        options.Warnings.ShouldBe([$"there are two stores: {In("data")} is opened, {In("BleepStore.Api/data")} is not. To open that one, give --data {In("BleepStore.Api/data")}."]);
+        options.Warnings.ShouldBe([$"found two stores: using {In("data")} and ignoring {In("BleepStore.Api/data")}. To use the other store, pass --data {In("BleepStore.Api/data")}."]);
         LoadInCheckout(("data", In("BleepStore.Api/data"))).Warnings.ShouldBeEmpty();
         LoadInCheckout(("metadata:engine", "memory"), ("storage:backend", "memory")).Warnings.ShouldBeEmpty();
     }

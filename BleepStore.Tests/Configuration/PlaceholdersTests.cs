@@ -63,7 +63,7 @@ public sealed class PlaceholdersTests
     public void What_is_no_variable_is_refused_without_its_text(string written)
     {
         var fault = new Placeholders(Variables).Expand(written).Fault.ShouldNotBeNull();
-        fault.ShouldStartWith("has ${ without the name of a variable");
+        fault.ShouldStartWith("has a malformed placeholder");
         fault.ShouldNotContain("s3cret");
     }
 

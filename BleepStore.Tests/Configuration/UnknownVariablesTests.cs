@@ -43,7 +43,7 @@ public sealed class UnknownVariablesTests
 
     [Fact]
     public void A_placeholder_that_nobody_filled_is_noticed()
-        => Warnings(("BLEEPSTORE__AUTH__SECRET_KEY", "${S3_SECRET_KEY}")).ShouldHaveSingleItem().ShouldStartWith("BLEEPSTORE__AUTH__SECRET_KEY holds the text of a placeholder");
+        => Warnings(("BLEEPSTORE__AUTH__SECRET_KEY", "${S3_SECRET_KEY}")).ShouldHaveSingleItem().ShouldStartWith("BLEEPSTORE__AUTH__SECRET_KEY contains a placeholder");
 
     [Fact]
     public void It_is_told_with_the_fault_that_it_leads_to()

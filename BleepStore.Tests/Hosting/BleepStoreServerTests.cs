@@ -30,7 +30,7 @@ public sealed class BleepStoreServerTests
         var refusal = await Should.ThrowAsync<StartException>(
             () => TestServer.StartAsync(options => options.Set(key, port).Set(hostKey, "127.0.0.1")));
         refusal.ExitCode.ShouldBe(ExitCodes.AddressUnavailable);
-        refusal.Message.ShouldBe($"{key} = {port}: 127.0.0.1:{port} is taken by another process; set {key} to another value.");
+        refusal.Message.ShouldBe($"{key} = {port}: 127.0.0.1:{port} is already in use; set {key} to another value.");
     }
 
     [Fact]
@@ -39,7 +39,7 @@ public sealed class BleepStoreServerTests
         var refusal = await Should.ThrowAsync<StartException>(
             () => TestServer.StartAsync(options => options.Set("server.host", "192.0.2.1").Set("auth.secret_key", "something-else")));
         refusal.ExitCode.ShouldBe(ExitCodes.AddressUnavailable);
-        refusal.Message.ShouldContain("is no address of this machine");
+        refusal.Message.ShouldContain("is not a local address");
     }
 
     [Theory]

@@ -51,7 +51,7 @@ public sealed class RenewedCertificateTests : IDisposable
 
         Look(server);
         await (await ConnectAsync(server, second)).DisposeAsync();
-        server.Log.Lines.ShouldContain(line => line.Contains("New connections get the renewed certificate", StringComparison.Ordinal));
+        server.Log.Lines.ShouldContain(line => line.Contains("Loaded the renewed certificate", StringComparison.Ordinal));
 
         // A certificate with the key of another one.
         Create("3");
@@ -60,7 +60,7 @@ public sealed class RenewedCertificateTests : IDisposable
         Point(live, "3");
         Look(server);
         await (await ConnectAsync(server, second)).DisposeAsync();
-        server.Log.Lines.ShouldContain(line => line.Contains("cannot be used, so the one before stays", StringComparison.Ordinal));
+        server.Log.Lines.ShouldContain(line => line.Contains("keeping the previous certificate", StringComparison.Ordinal));
 
         var body = new byte[Size];
         await download.ReadExactlyAsync(body, Token).AsTask().WaitAsync(Patience.Limit, Token);

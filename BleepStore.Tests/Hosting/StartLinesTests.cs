@@ -12,11 +12,11 @@ public sealed class StartLinesTests
     [Fact]
     public void A_terminal_shows_addresses_data_and_the_default_keys()
         => StartLines.ForTerminal(Load(("data", "/srv/data")), S3, Admin).Split('\n').Select(line => line.Trim()).Skip(1).ShouldBe([
-            "Console  http://127.0.0.1:9001   (open it in a browser)",
-            "S3       http://127.0.0.1:9000   (for S3 clients; a browser shows how to use it)",
+            "Console  http://127.0.0.1:9001   (open in a browser)",
+            "S3       http://127.0.0.1:9000   (endpoint for S3 clients)",
             "Admin    http://127.0.0.1:9001/admin",
             "Data     /srv/data",
-            "Keys     access key bleepstore, secret bleepstore-secret (the default ones)"]);
+            "Keys     access key bleepstore, secret bleepstore-secret (defaults)"]);
 
     [Fact]
     public void Keys_of_ones_own_are_not_shown()
@@ -34,7 +34,7 @@ public sealed class StartLinesTests
     {
         await using var server = await TestServer.StartAsync(options => options.IsDurable = true);
         var log = string.Join('\n', server.Log.Lines);
-        log.ShouldContain($"serves S3 on {server.Endpoint.GetLeftPart(UriPartial.Authority)} ");
+        log.ShouldContain($"is serving S3 on {server.Endpoint.GetLeftPart(UriPartial.Authority)} ");
         log.ShouldContain($"data: {server.DataDirectory};");
         log.ShouldContain("access key bleepstore, secret bleepstore-secret");
     }

@@ -113,8 +113,8 @@ public sealed class CleanStoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData("scrub", "--rate", "fast", "bleepstore: --rate = fast: must be a number of bytes a second")]
-    [InlineData("fsck", "--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: there is no such file.")]
+    [InlineData("scrub", "--rate", "fast", "bleepstore: --rate = fast: must be a number of bytes per second")]
+    [InlineData("fsck", "--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: no such file.")]
     [InlineData("fsck", "--rapair", "", "bleepstore: ")]
     public async Task A_wrong_command_line_is_one_line_and_ends_with_2(string command, string option, string value, string line)
     {

@@ -223,8 +223,8 @@ public sealed class DamagedFileTests : IDisposable
 
         var limited = await _bed.CheckAsync(command);
         limited.ShouldBeClean();
-        limited.Summary["limitation"]!.GetValue<string>().ShouldBe("without the root key, encrypted objects are checked by their checksums alone");
+        limited.Summary["limitation"]!.GetValue<string>().ShouldBe("root key not available; verifying only the storage checksums of encrypted objects");
         var (_, output, _) = await _bed.RunAsync(command);
-        output.Split('\n')[0].ShouldBe($"{command}: without the root key, encrypted objects are checked by their checksums alone");
+        output.Split('\n')[0].ShouldBe($"{command}: root key not available; verifying only the storage checksums of encrypted objects");
     }
 }
