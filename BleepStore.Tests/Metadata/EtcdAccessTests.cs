@@ -58,7 +58,7 @@ public sealed class EtcdAccessTests
         var file = Path.Join(directory.Path, "notes.txt");
         File.WriteAllText(file, "no certificate");
         Should.Throw<ConfigurationException>(() => Load(("endpoints", "https://127.0.0.1:2379"), ("cert_file", file)))
-            .Message.ShouldContain("must be a PEM file, with its private key there or in key_file");
+            .Message.ShouldContain("must be a PEM file, with the private key in the same file or in key_file");
     }
 
     private static EtcdOptions Load(params (string Key, string Value)[] settings)
