@@ -51,7 +51,7 @@ public sealed class ServiceTests
         service.healthcheck.test[..2].ShouldBe(["CMD", "bleepstore"]);
         await using var output = new StringWriter();
         (await CommandLineRun.RunAsync([.. service.healthcheck.test[2..], "--help"], new Dictionary<string, string>(), output, output)).ShouldBe(0);
-        output.ToString().ShouldContain("whether it can serve");
+        output.ToString().ShouldContain("whether a running server can serve");
     }
 
 #pragma warning disable IDE1006, CA1812, SA1300 // Names are those of the file.
