@@ -131,7 +131,7 @@ public sealed class DispatcherTests : IAsyncDisposable
         await PutAsync("a", 1, "gone/rule");
         await using var running = Start();
         await WaitForEmptyAsync();
-        (await _store.ListDeadLettersAsync(after: null, 10, Token)).ShouldHaveSingleItem().Reason.ShouldBe("The configuration has no target of that name.");
+        (await _store.ListDeadLettersAsync(after: null, 10, Token)).ShouldHaveSingleItem().Reason.ShouldBe("The event's target is not configured.");
     }
 
     [Theory]

@@ -7,7 +7,7 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
 {
     protected override string Kind => "nats";
 
-    protected override string RefusedConnection => "nobody answers";
+    protected override string RefusedConnection => "the connection failed";
 
     protected override async Task<IBroker> StartBrokerAsync() => await NatsBroker.StartAsync(Cancelled);
 

@@ -56,7 +56,7 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
         await using var broker = await RedisBroker.StartAsync(Cancelled);
         await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(broker.SettingsFor("copied")) { ["replicas"] = "1" });
         var lack = await Should.ThrowAsync<EventSinkUnavailableException>(() => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled));
-        lack.Message.ShouldContain("0 replicas have the last one, and 1 should");
+        lack.Message.ShouldContain("only 0 of 1 required replicas acknowledged the event");
 
         await using var replica = await RedisBroker.StartAsync(Cancelled, "--replicaof", "127.0.0.1", broker.Port.ToString(CultureInfo.InvariantCulture));
         await PublishUntilConfirmedAsync(sink, Sinks.Message("evt_2", "photos/a", "{}"));

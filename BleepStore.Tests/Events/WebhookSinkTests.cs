@@ -39,7 +39,7 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
     {
         await using var sink = Sinks.Create(Kind, (await GetBrokerAsync()).SettingsFor($"answers/{status}"));
         var refusal = await Should.ThrowAsync<EventRefusedException>(() => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled));
-        refusal.Message.ShouldContain($"it answers {status}");
+        refusal.Message.ShouldContain($"it returned {status}");
     }
 
     [Theory]
@@ -54,7 +54,7 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
     {
         await using var sink = Sinks.Create(Kind, (await GetBrokerAsync()).SettingsFor($"answers/{status}"));
         var lack = await Should.ThrowAsync<EventSinkUnavailableException>(() => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled));
-        lack.Message.ShouldContain($"it answers {status}");
+        lack.Message.ShouldContain($"it returned {status}");
     }
 
     [Theory]
@@ -66,6 +66,6 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
         settings["url"] = settings["url"].Replace("127.0.0.1", host, StringComparison.Ordinal);
         await using var sink = Sinks.Create(Kind, settings);
         var lack = await Should.ThrowAsync<EventSinkUnavailableException>(() => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled));
-        lack.Message.ShouldContain($"{host} has no address that may be connected to");
+        lack.Message.ShouldContain($"{host} does not resolve to an allowed address");
     }
 }

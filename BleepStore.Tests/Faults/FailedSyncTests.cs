@@ -32,7 +32,7 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
         (await bed.Server.WaitForExitAsync(Patience.Limit, Token)).ShouldBe(ExitCodes.DurabilityLost, what);
         answered.ShouldAllBe(stored => !stored);
         output.WriteLine(string.Join('\n', bed.Server.Log.StandardError));
-        bed.Server.Log.StandardError.ShouldHaveSingleItem().ShouldStartWith("BleepStore ends: ");
+        bed.Server.Log.StandardError.ShouldHaveSingleItem().ShouldStartWith("BleepStore is exiting: ");
 
         await bed.RestartAsync(Token, "LD_PRELOAD");
         await bed.VerifyAsync(unknown, Token);

@@ -189,7 +189,7 @@ public sealed class DamagedFileTests : IDisposable
         errors.ShouldBeEmpty();
         output.ReplaceLineEndings("\n").ShouldBe(
             """
-            {"type":"finding","kind":"blob-damaged","damage":true,"repaired":false,"bucket":"photos","key":"two\nlines \u0022\u00E9\u0022","version_id":"null","blob":"00000000000000010000000000000001","detail":"the 65536 bytes from 65536 fail their checksum"}
+            {"type":"finding","kind":"blob-damaged","damage":true,"repaired":false,"bucket":"photos","key":"two\nlines \u0022\u00E9\u0022","version_id":"null","blob":"00000000000000010000000000000001","detail":"checksum mismatch in 65536 bytes at offset 65536"}
             {"type":"summary","check":"scrub","state":"done","records":1,"blobs":1,"bytes_read":0,"damaged":1,"repaired":0,"orphans":0,"skipped":0}
 
             """.ReplaceLineEndings("\n"));

@@ -58,7 +58,7 @@ public sealed class RecordEncodingTests
         bytes[0] = 2;
 
         Should.Throw<MetadataFormatException>(()
-            => ObjectRecordEncoding.Decode(bytes)).Message.ShouldContain("format 2, which a newer release wrote");
+            => ObjectRecordEncoding.Decode(bytes)).Message.ShouldContain("format 2 from a newer release");
     }
 
     [Fact]

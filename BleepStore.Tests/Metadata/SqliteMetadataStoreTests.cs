@@ -125,9 +125,9 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Theory]
-    [InlineData("PRAGMA user_version=99; UPDATE meta SET release='9.8.7'", "metadata format 99, which release 9.8.7 wrote")]
-    [InlineData("PRAGMA user_version=99; DROP TABLE meta", "which release unknown wrote")]
-    [InlineData("PRAGMA application_id=77", "database of another application")]
+    [InlineData("PRAGMA user_version=99; UPDATE meta SET release='9.8.7'", "metadata format 99 from release 9.8.7")]
+    [InlineData("PRAGMA user_version=99; DROP TABLE meta", "from release unknown")]
+    [InlineData("PRAGMA application_id=77", "belongs to another application")]
     public async Task A_newer_or_foreign_file_is_refused(string change, string message)
     {
         await using var bed = new SqliteTestBed();

@@ -149,7 +149,7 @@ public sealed class AwsKeyNamingTests(TestServerFixture upstream) : KeyNamingTes
         await client.PutBucketAsync("plain", Token);
         var refusal = await Should.ThrowAsync<InvalidDataException>(
             async () => await S3ObjectStorage.OpenAsync(client, "plain", "", TimeProvider.System, Token, ObjectNaming.Key));
-        refusal.Message.ShouldContain("keeps no versions");
+        refusal.Message.ShouldContain("requires versioning");
     }
 
     private protected override async ValueTask<IBlobProvider> ConnectAsync(string prefix)
