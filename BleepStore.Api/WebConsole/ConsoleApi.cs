@@ -4,24 +4,20 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.WebConsole;
 
-/// <summary>
-/// The two questions of the console that S3 has no operation for: many objects as one file, and what a key may do. Both are signed like requests to S3 and answered
-/// with the rights of who signed.
-/// </summary>
+/// <summary>Serves the console's ZIP download and permission endpoints. Requests are signed like S3 requests and run with the signer's permissions.</summary>
 internal sealed partial class ConsoleApi(
     ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsoleRights rights, ILogger<ConsoleApi> logger)
 {
-    /// <summary>Where the console asks what a key may do.</summary>
     public const string RightsPath = ConsolePages.Path + "rights";
 
     private const string ArchivePath = ConsolePages.Path + "archive";
 
     private readonly RequestIds _requestIds = new();
 
-    /// <summary>True for one of them.</summary>
+    /// <summary>Returns true if the request is for one of these endpoints.</summary>
     public bool Takes(HttpContext context) => addresses.IsOn && (context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", RightsPath);
 
-    /// <summary>Answers; a failure in the midst of an answer cuts the connection, so that nobody takes a part for the whole.</summary>
+    /// <summary>Handles the request. A failure mid-response aborts the connection so that a truncated download does not look complete.</summary>
     public async Task AnswerAsync(HttpContext context)
     {
         var requestId = _requestIds.Next();
@@ -58,7 +54,7 @@ internal sealed partial class ConsoleApi(
 
     private static partial class Log
     {
-        [LoggerMessage(1421, LogLevel.Error, "Console request {RequestId}: the answer was cut off")]
+        [LoggerMessage(1421, LogLevel.Error, "Console request {RequestId} failed; the response was aborted")]
         public static partial void Cut(ILogger logger, string requestId, Exception exception);
     }
 }

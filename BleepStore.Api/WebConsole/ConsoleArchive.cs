@@ -12,8 +12,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Answers a form that names many objects with a ZIP of them, which is made while it is sent: pages on plain HTTP cannot write one to disk themselves.
-/// The form's address is signed like any presigned link, and each object is read with the rights of its signer.
+/// Streams multiple objects as a ZIP archive, because a page served over plain HTTP cannot stream one to disk itself. The request uses a presigned
+/// URL, and each object is read with the signer's permissions.
 /// </summary>
 internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMetadataStore metadata, ReaderRegistry readers)
 {
@@ -22,11 +22,11 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMe
 
     private static readonly FormOptions Form = new() { ValueCountLimit = 8, ValueLengthLimit = MaxFormBytes, KeyLengthLimit = 64 };
 
-    /// <summary>Writes the archive.</summary>
-    /// <param name="context">The form: <c>keys</c>, a JSON array; <c>prefix</c>, which their names in the archive lack; and the archive's <c>name</c>.</param>
-    /// <param name="request">Who asks.</param>
-    /// <param name="bucket">Where the objects are.</param>
-    /// <exception cref="S3Exception">It is no such form.</exception>
+    /// <summary>Writes the archive to the response.</summary>
+    /// <param name="context">A form POST with <c>keys</c> (a JSON array), <c>prefix</c> (removed from entry names) and <c>name</c> (the file name).</param>
+    /// <param name="request">The authenticated request.</param>
+    /// <param name="bucket">The bucket that contains the objects.</param>
+    /// <exception cref="S3Exception">The form is too large or malformed.</exception>
     public async Task WriteAsync(HttpContext context, VerifiedRequest request, string bucket)
     {
         if (context.Request.ContentLength is not <= MaxFormBytes)
@@ -77,7 +77,7 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMe
         }
     }
 
-    /// <summary>Adds one object; or why it cannot be read.</summary>
+    /// <summary>Adds an object to the archive, or returns the error that prevents reading it.</summary>
     private async ValueTask<S3Error?> AddAsync(ZipArchive archive, VerifiedRequest request, string name, CancellationToken cancellationToken)
     {
         using var reader = readers.Enter(metadata.PublishedSequence);
@@ -94,7 +94,7 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMe
             return answer.Error;
         }
 
-        // From here on the client sets the pace.
+        // The client may download slowly, so protect only this object's blobs from garbage collection.
         await using var content = answer.Content ?? Stream.Null;
         reader.KeepOnly(answer.Reads);
         var entry = archive.CreateEntry(name, CompressionLevel.Fastest);
@@ -108,7 +108,7 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMe
         return null;
     }
 
-    /// <summary>The name of an object in the archive, which leads nowhere but below the folder that it is unpacked to.</summary>
+    /// <summary>Converts a key to an entry name that cannot escape the extraction directory.</summary>
     internal static string NameOf(string key, string prefix)
     {
         var name = key.StartsWith(prefix, StringComparison.Ordinal) ? key[prefix.Length..] : key;

@@ -5,13 +5,13 @@ using System.Security.Cryptography;
 
 namespace BleepStore.Api.WebConsole;
 
-/// <summary>A file of the console.</summary>
-/// <param name="ContentType">Its media type.</param>
-/// <param name="Compressed">Its bytes, gzip.</param>
-/// <param name="Tag">Its entity tag.</param>
+/// <summary>A static console asset.</summary>
+/// <param name="ContentType">The media type.</param>
+/// <param name="Compressed">The gzip-compressed content.</param>
+/// <param name="Tag">The ETag.</param>
 internal sealed record ConsoleFile(string ContentType, ReadOnlyMemory<byte> Compressed, string Tag);
 
-/// <summary>The files of the console, which this assembly holds: read and compressed when somebody first asks for one.</summary>
+/// <summary>Provides the console's embedded assets, which are loaded and compressed on first use.</summary>
 internal sealed class ConsoleFiles
 {
     private const string Prefix = "console/";
@@ -19,11 +19,11 @@ internal sealed class ConsoleFiles
 
     private readonly Lazy<FrozenDictionary<string, ConsoleFile>> _files = new(Load);
 
-    /// <summary>The modules that are pages: the console shows whatever lies in their folder.</summary>
+    /// <summary>The page modules. The console loads every module in the <c>pages</c> folder.</summary>
     public IEnumerable<string> Pages
         => _files.Value.Keys.Where(name => name.StartsWith(PagePrefix, StringComparison.Ordinal) && name.EndsWith(".js", StringComparison.Ordinal)).Order(StringComparer.Ordinal);
 
-    /// <summary>The file of that name, such as <c>lib/dom.js</c>; null when there is none.</summary>
+    /// <summary>Returns the asset at a path such as <c>lib/dom.js</c>, or null.</summary>
     public ConsoleFile? Find(string name) => _files.Value.GetValueOrDefault(name);
 
     private static FrozenDictionary<string, ConsoleFile> Load()

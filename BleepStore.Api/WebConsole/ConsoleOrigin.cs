@@ -1,12 +1,12 @@
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Lets the console's own page read what the S3 endpoint answers it, whatever the rules of a bucket say. It gets no right by that: it signs its requests
-/// like every other client, and no browser does so by itself.
+/// Allows cross-origin S3 requests from the console, regardless of a bucket's CORS rules. This grants no permissions, because requests must still be
+/// signed and browsers never sign them automatically.
 /// </summary>
 internal sealed class ConsoleOrigin(ConsoleAddresses addresses)
 {
-    /// <summary>Marks the answer for the console; true when that was all that was asked.</summary>
+    /// <summary>Adds CORS headers for the console's origin. Returns true if the request was a preflight and is now complete.</summary>
     public bool TryAnswer(HttpContext context)
     {
         var request = context.Request;

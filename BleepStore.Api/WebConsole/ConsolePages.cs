@@ -5,17 +5,14 @@ using Microsoft.Extensions.Primitives;
 
 namespace BleepStore.Api.WebConsole;
 
-/// <summary>
-/// Serves the console on the admin listener. Its files hold nothing secret and ask for everything themselves, with requests that the browser signs.
-/// </summary>
+/// <summary>Serves the console's static files on the admin listener. They contain no secrets and require no authentication.</summary>
 internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses addresses)
 {
-    /// <summary>Where the console is.</summary>
     public const string Path = "/console/";
 
     private readonly ConsoleFiles _files = new();
 
-    /// <summary>Answers a request for the console; false when it is for something else.</summary>
+    /// <summary>Handles a request for a console file. Returns false for any other request.</summary>
     public async ValueTask<bool> TryAnswerAsync(HttpContext context)
     {
         var request = context.Request;
@@ -31,7 +28,7 @@ internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses a
                 return false;
             }
 
-            // Relative, for a proxy may have put the listener below a path.
+            // Use a relative URL, because a proxy may serve this listener under a path prefix.
             context.Response.StatusCode = StatusCodes.Status302Found;
             context.Response.Headers.Location = Path[1..];
             return true;
@@ -82,7 +79,7 @@ internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses a
             return;
         }
 
-        // Whatever somebody called a file or wrote into it: no script, style or page runs but the console's own.
+        // Object names and contents are untrusted, so allow only the console's own scripts and styles.
         var s3 = new Uri(addresses.S3For(context.Request)).GetLeftPart(UriPartial.Authority);
         headers.ContentSecurityPolicy =
             $"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' {s3}; media-src {s3}; frame-src 'self' {s3}; connect-src 'self' {s3}; "

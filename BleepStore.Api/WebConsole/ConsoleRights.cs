@@ -11,18 +11,17 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Tells which operations a key may use on a bucket and the keys of a folder, so that the console offers nothing that would be refused, and how much is in the
-/// bucket. Who may not list buckets is told which ones of the account are open. Each is decided as it would be for the operation itself, which still decides when
-/// it comes.
+/// Reports the caller's allowed operations and a bucket's usage, so that the console can hide unavailable actions. A caller without ListBuckets
+/// permission also gets the buckets it can list. The result is only a hint: each operation is still authorized when called.
 /// </summary>
 internal sealed class ConsoleRights(Authorizer authorizer, IMetadataStore metadata)
 {
     private const int BucketsAtOnce = 1000;
 
-    /// <summary>Writes the names of the operations; without a bucket, of those that need none.</summary>
-    /// <param name="context">Where the answer goes.</param>
-    /// <param name="request">Who asks; the query's <c>key</c> is that of some object.</param>
-    /// <param name="bucket">The bucket asked about.</param>
+    /// <summary>Writes the names of the allowed operations as JSON.</summary>
+    /// <param name="context">The context to write the response to.</param>
+    /// <param name="request">The authenticated request. Its <c>key</c> query parameter is a sample key for object operations.</param>
+    /// <param name="bucket">The bucket to check, or null for service-level operations.</param>
     public async Task WriteAsync(HttpContext context, VerifiedRequest request, string? bucket)
     {
         var cancellationToken = context.RequestAborted;
@@ -99,7 +98,7 @@ internal sealed class ConsoleRights(Authorizer authorizer, IMetadataStore metada
         }
         catch (S3Exception)
         {
-            // It depends on what will be sent: the operation decides then.
+            // The decision depends on the actual request, so show the action.
             return true;
         }
     }

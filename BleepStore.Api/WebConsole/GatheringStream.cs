@@ -3,9 +3,10 @@ using System.Buffers;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Keeps what is written without waiting until somebody waits: the ends of a ZIP's entries, some kilobytes each, for an answer that no thread may block on.
+/// Buffers synchronous writes until the next asynchronous write or flush. ZipArchive writes the last few kilobytes of each entry synchronously, which
+/// Kestrel's response stream does not allow.
 /// </summary>
-/// <param name="output">Where the bytes go; not disposed.</param>
+/// <param name="output">The destination stream, which is left open.</param>
 internal sealed class GatheringStream(Stream output) : Stream
 {
     private readonly ArrayBufferWriter<byte> _gathered = new();
@@ -33,7 +34,7 @@ internal sealed class GatheringStream(Stream output) : Stream
         await output.WriteAsync(buffer, cancellationToken);
     }
 
-    /// <summary>Nothing: who may not wait sends nothing.</summary>
+    /// <summary>Does nothing, because flushing would require synchronous I/O.</summary>
     public override void Flush()
     {
     }
