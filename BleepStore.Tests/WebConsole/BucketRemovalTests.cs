@@ -14,9 +14,9 @@ public sealed class BucketRemovalTests(ConsoleBed bed) : ConsoleTest(bed)
         var name = Bucket + "-new";
         await SignInAsync("#/buckets/new");
         await Page.GetByLabel("Name").FillAsync(name);
-        await Page.GetByLabel("Allow locks").CheckAsync();
+        await Page.GetByLabel("Enable Object Lock").CheckAsync();
         await Page.GetByText("More", new() { Exact = true }).ClickAsync();
-        await Page.GetByLabel("Encryption").SelectOptionAsync("Always, with the store’s own key");
+        await Page.GetByLabel("Encryption").SelectOptionAsync("Server-managed key (SSE-S3)");
         await Button("Create bucket").ClickAsync();
         await Page.GetByRole(AriaRole.Heading, new() { Name = name }).WaitForAsync();
 
@@ -38,11 +38,11 @@ public sealed class BucketRemovalTests(ConsoleBed bed) : ConsoleTest(bed)
 
         await SignInAsync($"#/buckets/{Bucket}/settings");
         await Button("Delete: Delete this bucket").ClickAsync();
-        await Dialog.GetByLabel($"Write {Bucket} to go on").FillAsync("something else");
+        await Dialog.GetByLabel($"Type {Bucket} to confirm").FillAsync("something else");
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Delete the bucket" }).ClickAsync();
         (await Dialog.IsVisibleAsync()).ShouldBeTrue();
 
-        await Dialog.GetByLabel($"Write {Bucket} to go on").FillAsync(Bucket);
+        await Dialog.GetByLabel($"Type {Bucket} to confirm").FillAsync(Bucket);
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Delete the bucket" }).ClickAsync();
         await Page.GetByRole(AriaRole.Heading, new() { Name = "Buckets", Exact = true }).WaitForAsync();
         var missing = await Should.ThrowAsync<AmazonS3Exception>(() => S3.GetBucketVersioningAsync(Bucket, Cancelled));
@@ -60,9 +60,9 @@ public sealed class BucketRemovalTests(ConsoleBed bed) : ConsoleTest(bed)
 
         await SignInAsync($"#/buckets/{name}/settings");
         await Button("Empty: Contents").ClickAsync();
-        await Dialog.GetByLabel($"Write {name} to go on").FillAsync(name);
+        await Dialog.GetByLabel($"Type {name} to confirm").FillAsync(name);
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Empty the bucket" }).ClickAsync();
-        await Page.GetByText("1 not done").ClickAsync();
+        await Page.GetByText("1 failed", new() { Exact = true }).ClickAsync();
         await Page.GetByRole(AriaRole.Region, new() { Name = "Progress" }).GetByText("kept.txt").WaitForAsync();
         (await S3.ListObjectsV2Async(new() { BucketName = name }, Cancelled)).S3Objects.ShouldHaveSingleItem().Key.ShouldBe("kept.txt");
     }

@@ -15,7 +15,7 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
         await Page.GetByText("1 file, 4").WaitForAsync();
 
         await Button("Turn on: Versioning").ClickAsync();
-        await Page.GetByText("A file that is changed or deleted can be brought back.").WaitForAsync();
+        await Page.GetByText("Overwritten and deleted files can be restored.").WaitForAsync();
         (await S3.GetBucketVersioningAsync(Bucket, Cancelled)).VersioningConfig.Status.ShouldBe(VersionStatus.Enabled);
 
         await Button("Change: Tags").ClickAsync();
@@ -25,9 +25,9 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
         await Page.GetByText("team: one + two").WaitForAsync();
 
         await Button("Change: Encryption").ClickAsync();
-        await Dialog.GetByLabel("With the store’s own key").CheckAsync();
+        await Dialog.GetByLabel("Server-managed key (SSE-S3)").CheckAsync();
         await SaveAsync();
-        await Page.GetByText("New files are encrypted with the store’s own key.").WaitForAsync();
+        await Page.GetByText("New files are encrypted with a server-managed key.").WaitForAsync();
         (await S3.GetBucketEncryptionAsync(new() { BucketName = Bucket }, Cancelled)).ServerSideEncryptionConfiguration.ServerSideEncryptionRules.ShouldHaveSingleItem()
             .ServerSideEncryptionByDefault.ServerSideEncryptionAlgorithm.ShouldBe(ServerSideEncryptionMethod.AES256);
     }
@@ -36,13 +36,13 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
     public async Task Locks_are_allowed_for_good_and_protect_new_files()
     {
         await OpenSettingsAsync();
-        await Button("Allow locks: Object lock").ClickAsync();
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Allow locks" }).ClickAsync();
-        await Button("Change: Object lock").ClickAsync();
+        await Button("Turn on: Object Lock").ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Enable Object Lock" }).ClickAsync();
+        await Button("Change: Object Lock").ClickAsync();
         await Dialog.GetByLabel("Governance", new() { Exact = true }).CheckAsync();
-        await Dialog.GetByLabel("For how long").FillAsync("3");
+        await Dialog.GetByLabel("Retention period").FillAsync("3");
         await SaveAsync();
-        await Page.GetByText("New files are protected for 3 days; who has the right may delete them earlier.").WaitForAsync();
+        await Page.GetByText("New files are protected for 3 days; deleting them earlier requires the bypass permission.").WaitForAsync();
         var retention = (await S3.GetObjectLockConfigurationAsync(new() { BucketName = Bucket }, Cancelled)).ObjectLockConfiguration.Rule.DefaultRetention;
         (retention.Mode, retention.Days).ShouldBe((ObjectLockRetentionMode.Governance, 3));
     }
@@ -52,20 +52,20 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
     {
         await OpenSettingsAsync();
         await Button("Turn on: Access log").ClickAsync();
-        await Dialog.GetByLabel("Bucket for the files").SelectOptionAsync(Bucket);
-        await Dialog.GetByLabel("Their names begin with").FillAsync("logs/");
+        await Dialog.GetByLabel("Target bucket").SelectOptionAsync(Bucket);
+        await Dialog.GetByLabel("Log file prefix").FillAsync("logs/");
         await SaveAsync();
-        await Page.GetByText($"Every request is written down in {Bucket}/logs/.").WaitForAsync();
+        await Page.GetByText($"Requests are logged to {Bucket}/logs/.").WaitForAsync();
         (await S3.GetBucketLoggingAsync(Bucket, Cancelled)).BucketLoggingConfig.TargetPrefix.ShouldBe("logs/");
 
         await Button("Add: Notifications").ClickAsync();
-        await Dialog.GetByLabel("Who is told").FillAsync("somebody");
+        await Dialog.GetByLabel("Destination").FillAsync("somebody");
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Dialog.GetByText("Write the ARN of a queue").WaitForAsync();
-        await Dialog.GetByLabel("Who is told").FillAsync($"arn:aws:sqs:us-east-1:000000000000:{ConsoleBed.Closed}");
-        await Dialog.GetByLabel("Names that end with").FillAsync(".jpg");
+        await Dialog.GetByText("Enter the ARN of a queue").WaitForAsync();
+        await Dialog.GetByLabel("Destination").FillAsync($"arn:aws:sqs:us-east-1:000000000000:{ConsoleBed.Closed}");
+        await Dialog.GetByLabel("Key suffix").FillAsync(".jpg");
         await SaveAsync();
-        await Page.GetByText("A file is uploaded or changed; names that end with .jpg").WaitForAsync();
+        await Page.GetByText("A file is uploaded or changed; suffix .jpg").WaitForAsync();
         (await S3.GetBucketNotificationAsync(Bucket, Cancelled)).QueueConfigurations.ShouldHaveSingleItem().Events.ShouldBe(["s3:ObjectCreated:*"]);
     }
 
@@ -74,19 +74,19 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
     {
         await SignInAsync($"#/buckets/{Bucket}/lifecycle");
         await Button("Add a rule: Rules").ClickAsync();
-        await Dialog.GetByLabel("Names of the files begin with").FillAsync("logs/");
+        await Dialog.GetByLabel("Key prefix").FillAsync("logs/");
         await Dialog.GetByLabel("Delete files", new() { Exact = true }).CheckAsync();
         await Dialog.GetByLabel("Days until files are deleted").FillAsync("7");
-        await Dialog.GetByLabel("Remove earlier versions", new() { Exact = true }).CheckAsync();
-        await Dialog.GetByLabel("Versions that are kept").FillAsync("2");
+        await Dialog.GetByLabel("Remove noncurrent versions", new() { Exact = true }).CheckAsync();
+        await Dialog.GetByLabel("Versions to keep").FillAsync("2");
         await SaveAsync();
-        await Page.GetByText("Deletes files in logs/ 7 days after their last change.").WaitForAsync();
-        await Page.GetByText("Removes earlier versions of files in logs/ after 30 days, but keeps the newest 2.").WaitForAsync();
+        await Page.GetByText("Deletes files in logs/ 7 days after upload.").WaitForAsync();
+        await Page.GetByText("Removes noncurrent versions of files in logs/ after 30 days, but keeps the newest 2.").WaitForAsync();
         var rule = (await S3.GetLifecycleConfigurationAsync(Bucket, Cancelled)).Configuration.Rules.ShouldHaveSingleItem();
         (rule.Id, rule.Expiration.Days, rule.NoncurrentVersionExpiration.NewerNoncurrentVersions).ShouldBe(("Rule 1", 7, 2));
 
-        await Button("More for Rules").ClickAsync();
-        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Edit the document" }).ClickAsync();
+        await Button("More actions for Rules").ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Edit XML" }).ClickAsync();
         var document = Dialog.GetByLabel("Document");
         var text = await document.InputValueAsync();
         await document.FillAsync(text.Replace("<Days>7</Days>", "<Days>none</Days>", StringComparison.Ordinal));
@@ -94,7 +94,7 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
         await Dialog.GetByRole(AriaRole.Alert).Filter(new() { HasTextRegex = new(".+", RegexOptions.None, Patience.Limit) }).WaitForAsync();
         await document.FillAsync(text.Replace("<Days>7</Days>", "<Days>9</Days>", StringComparison.Ordinal));
         await SaveAsync();
-        await Page.GetByText("Deletes files in logs/ 9 days after their last change.").WaitForAsync();
+        await Page.GetByText("Deletes files in logs/ 9 days after upload.").WaitForAsync();
     }
 
     private Task OpenSettingsAsync() => SignInAsync($"#/buckets/{Bucket}/settings");

@@ -86,13 +86,13 @@ public sealed class FileTests(ConsoleBed bed) : ConsoleTest(bed)
         await PutAsync("letter.txt", "second");
         await OpenBucketAsync();
         await OpenAsync("letter.txt");
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Make the version" }).ClickAsync();
-        await Page.GetByText("is the current one again").WaitForAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Restore the version" }).ClickAsync();
+        await Page.GetByText("Restored the version from").WaitForAsync();
         (await ReadAsync("letter.txt")).ShouldBe("first");
 
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Remove version 3 for good" }).ClickAsync();
-        await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Remove", Exact = true }).ClickAsync();
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Remove version 3 for good" }).WaitForAsync(new() { State = WaitForSelectorState.Detached });
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Permanently delete version 3" }).ClickAsync();
+        await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Delete", Exact = true }).ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Permanently delete version 3" }).WaitForAsync(new() { State = WaitForSelectorState.Detached });
         (await S3.ListVersionsAsync(Bucket, Cancelled)).Versions.Count.ShouldBe(2);
     }
 
@@ -105,11 +105,11 @@ public sealed class FileTests(ConsoleBed bed) : ConsoleTest(bed)
         await SignInAsync($"#/buckets/{bucket}/objects/");
         await OpenAsync("contract.txt");
         await Button("Change").ClickAsync();
-        await Dialog.Last.GetByLabel("Hold it until somebody ends the hold").CheckAsync();
-        await Dialog.Last.GetByLabel("Keep it").SelectOptionAsync("GOVERNANCE");
-        await Dialog.Last.GetByLabel("Until", new() { Exact = true }).FillAsync("2099-01-02");
+        await Dialog.Last.GetByLabel("Legal hold").CheckAsync();
+        await Dialog.Last.GetByLabel("Retention mode").SelectOptionAsync("GOVERNANCE");
+        await Dialog.Last.GetByLabel("Retain until", new() { Exact = true }).FillAsync("2099-01-02");
         await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Dialog.GetByText("On: it cannot be deleted").WaitForAsync();
+        await Dialog.GetByText("On (blocks deletion)").WaitForAsync();
 
         var head = await S3.GetObjectMetadataAsync(bucket, "contract.txt", Cancelled);
         head.ObjectLockLegalHoldStatus.ShouldBe(ObjectLockLegalHoldStatus.On);
@@ -124,7 +124,7 @@ public sealed class FileTests(ConsoleBed bed) : ConsoleTest(bed)
         await OpenBucketAsync();
         await OpenAsync("photo & co.txt");
         await Button("Share").ClickAsync();
-        await Dialog.Last.GetByLabel("Works for").SelectOptionAsync("7 days");
+        await Dialog.Last.GetByLabel("Expires after").SelectOptionAsync("7 days");
         await Dialog.Last.GetByText("can read this file until").WaitForAsync();
         var link = Dialog.Last.GetByLabel("Link", new() { Exact = true });
         await Assertions.Expect(link).ToHaveValueAsync(new Regex("X-Amz-Expires=604800", RegexOptions.None, Patience.Limit));
@@ -161,7 +161,7 @@ public sealed class FileTests(ConsoleBed bed) : ConsoleTest(bed)
 
     private async Task AddPairAsync(string name, string value)
     {
-        await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Add a line" }).ClickAsync();
+        await Dialog.Last.GetByRole(AriaRole.Button, new() { Name = "Add row" }).ClickAsync();
         await Dialog.Last.GetByLabel("Name", new() { Exact = true }).Last.FillAsync(name);
         await Dialog.Last.GetByLabel("Value", new() { Exact = true }).Last.FillAsync(value);
     }

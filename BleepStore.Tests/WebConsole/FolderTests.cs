@@ -87,7 +87,7 @@ public sealed class FolderTests(ConsoleBed bed) : ConsoleTest(bed)
         await Page.GetByLabel("Select one.txt").CheckAsync();
         await Page.GetByLabel("Select folder").CheckAsync();
         await Button("Delete").ClickAsync();
-        await Dialog.GetByText("cannot be brought back").WaitForAsync();
+        await Dialog.GetByText("cannot be undone").WaitForAsync();
         (await KeysAsync()).Length.ShouldBe(4);
 
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
@@ -105,7 +105,7 @@ public sealed class FolderTests(ConsoleBed bed) : ConsoleTest(bed)
         await Button("Actions for photo.jpg").ClickAsync();
         await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Delete" }).ClickAsync();
         await Button("Undo").ClickAsync();
-        await Page.GetByText("photo.jpg is back").WaitForAsync();
+        await Page.GetByText("photo.jpg restored").WaitForAsync();
         (await ReadAsync("photo.jpg")).ShouldBe("text");
 
         await S3.DeleteObjectAsync(Bucket, "photo.jpg", Cancelled);
@@ -113,17 +113,17 @@ public sealed class FolderTests(ConsoleBed bed) : ConsoleTest(bed)
         await Row("folder").WaitForAsync();
         (await Row("photo.jpg").CountAsync()).ShouldBe(0);
         await Button("Deleted files").ClickAsync();
-        await Row("photo.jpg").GetByRole(AriaRole.Button, new() { Name = "Bring back" }).ClickAsync();
-        await Page.GetByRole(AriaRole.Heading, new() { Name = "Nothing was deleted here" }).Or(Row("folder")).First.WaitForAsync();
-        await Page.GetByText("photo.jpg is back").WaitForAsync();
+        await Row("photo.jpg").GetByRole(AriaRole.Button, new() { Name = "Restore" }).ClickAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "No deleted files" }).Or(Row("folder")).First.WaitForAsync();
+        await Page.GetByText("photo.jpg restored").WaitForAsync();
         (await ReadAsync("photo.jpg")).ShouldBe("text");
 
         await S3.DeleteObjectAsync(Bucket, "folder/letter.txt", Cancelled);
         await Row("folder").GetByRole(AriaRole.Link).ClickAsync();
         await Row("letter.txt").GetByText("Deleted").WaitForAsync();
         await Page.GoBackAsync();
-        await Row("folder").GetByRole(AriaRole.Button, new() { Name = "Bring back" }).ClickAsync();
-        await Page.GetByText("folder is back").WaitForAsync();
+        await Row("folder").GetByRole(AriaRole.Button, new() { Name = "Restore" }).ClickAsync();
+        await Page.GetByText("folder restored").WaitForAsync();
         (await ReadAsync("folder/letter.txt")).ShouldBe("text");
     }
 
@@ -132,9 +132,9 @@ public sealed class FolderTests(ConsoleBed bed) : ConsoleTest(bed)
     {
         await OpenBucketAsync();
         await Button("Deleted files").ClickAsync();
-        await Page.GetByText("This bucket keeps no versions, so nothing can be brought back.").WaitForAsync();
-        await Button("Keep versions from now on").ClickAsync();
-        await Page.GetByRole(AriaRole.Heading, new() { Name = "Nothing was deleted here" }).WaitForAsync();
+        await Page.GetByText("Deleted files cannot be restored without versioning.").WaitForAsync();
+        await Button("Enable versioning").ClickAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "No deleted files" }).WaitForAsync();
         (await S3.GetBucketVersioningAsync(Bucket, Cancelled)).VersioningConfig.Status.ShouldBe(VersionStatus.Enabled);
     }
 

@@ -29,12 +29,12 @@ public sealed class ServerPageTests(ConsoleBed bed) : ConsoleTest(bed)
     {
         await PutAsync("a.txt");
         await SignInAsync("#/server/checks");
-        await Button("Start: Records").ClickAsync();
-        await Page.GetByRole(AriaRole.Heading, new() { Name = "Records Done" }).WaitForAsync();
-        await Button("Start: Files").ClickAsync();
+        await Button("Start: Consistency check").ClickAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "Consistency check Done" }).WaitForAsync();
+        await Button("Start: Scrub").ClickAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Start" }).ClickAsync();
-        await Page.GetByRole(AriaRole.Heading, new() { Name = "Files Done" }).WaitForAsync();
-        await Page.GetByText("no damage").First.WaitForAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = "Scrub Done" }).WaitForAsync();
+        await Page.GetByText("no corruption").First.WaitForAsync();
     }
 
     [Fact]
@@ -64,10 +64,10 @@ public sealed class ServerPageTests(ConsoleBed bed) : ConsoleTest(bed)
         {
             await SignInAsync("#/server/backups");
             await Button("Start: Back up now").ClickAsync();
-            await Dialog.GetByLabel("To", new() { Exact = true }).FillAsync("backup");
+            await Dialog.GetByLabel("Destination", new() { Exact = true }).FillAsync("backup");
             await Dialog.GetByRole(AriaRole.Button, new() { Name = "Start" }).ClickAsync();
             await Dialog.GetByText("target must be the absolute path of a folder").WaitForAsync();
-            await Dialog.GetByLabel("To", new() { Exact = true }).FillAsync(folder.FullName);
+            await Dialog.GetByLabel("Destination", new() { Exact = true }).FillAsync(folder.FullName);
             await Dialog.GetByRole(AriaRole.Button, new() { Name = "Start" }).ClickAsync();
             await Page.GetByRole(AriaRole.Heading, new() { Name = "Back up now Done" }).WaitForAsync();
             folder.GetFileSystemInfos().ShouldNotBeEmpty();

@@ -45,8 +45,8 @@ public sealed class SessionTests(ConsoleBed bed) : ConsoleTest(bed)
             }
             """);
         await Page.ReloadAsync();
-        await Dialog.GetByText("Your session has ended.").WaitForAsync();
-        await Dialog.GetByLabel("Secret key of").FillAsync(ServerProcess.SecretKey);
+        await Dialog.GetByText("Your session has expired.").WaitForAsync();
+        await Dialog.GetByLabel("Secret key for").FillAsync(ServerProcess.SecretKey);
         await Page.Keyboard.PressAsync("Enter");
         await Row("letter.txt").WaitForAsync();
     }
@@ -59,7 +59,7 @@ public sealed class SessionTests(ConsoleBed bed) : ConsoleTest(bed)
         var isAway = true;
         await Page.RouteAsync("**/console/rights*", route => isAway ? route.AbortAsync() : route.ContinueAsync());
         await Page.EvaluateAsync("bucket => { location.hash = `#/buckets/${bucket}/objects/`; }", Bucket);
-        await Page.GetByText("The server does not answer.").WaitForAsync();
+        await Page.GetByText("Cannot reach the server.").WaitForAsync();
         isAway = false;
         await Row("letter.txt").WaitForAsync();
     }
@@ -81,6 +81,6 @@ public sealed class SessionTests(ConsoleBed bed) : ConsoleTest(bed)
         (await Button("Upload").CountAsync()).ShouldBe(0);
 
         await Page.GotoAsync($"{Console}console/#/buckets/{Bucket[5..]}/objects/");
-        await Page.GetByText("Your key may not do that. Ask whoever gave it to you for the right.").WaitForAsync();
+        await Page.GetByText("Access denied. Ask your administrator for permission.").WaitForAsync();
     }
 }

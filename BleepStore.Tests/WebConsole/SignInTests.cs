@@ -30,7 +30,7 @@ public sealed class SignInTests(ConsoleBed bed) : ConsoleTest(bed)
         await Page.GetByLabel("Access key").FillAsync(ServerProcess.AccessKey);
         await Page.GetByLabel("Secret key").FillAsync("something else");
         await Page.Keyboard.PressAsync("Enter");
-        await Page.GetByRole(AriaRole.Alert).Filter(new() { HasText = "The secret key is not the one of this access key." }).WaitForAsync();
+        await Page.GetByRole(AriaRole.Alert).Filter(new() { HasText = "The secret key is incorrect." }).WaitForAsync();
 
         await Page.GetByLabel("Secret key").FillAsync(ServerProcess.SecretKey);
         await Page.Keyboard.PressAsync("Enter");
@@ -48,7 +48,7 @@ public sealed class SignInTests(ConsoleBed bed) : ConsoleTest(bed)
 
         await Page.GetByLabel("Name").FillAsync(Bucket);
         await Page.Keyboard.PressAsync("Enter");
-        await Page.GetByText("You already have a bucket of that name.").WaitForAsync();
+        await Page.GetByText("You already own a bucket with that name.").WaitForAsync();
         (await S3.GetBucketVersioningAsync(Bucket, Cancelled)).VersioningConfig.Status.ShouldBe(VersionStatus.Off);
 
         await Page.GetByLabel("Name").FillAsync(Bucket + "-new");

@@ -15,29 +15,29 @@ public sealed class UsersTests(ConsoleBed bed) : ConsoleTest(bed)
         await SignInAsync("#/users/");
         await Button("New user").First.ClickAsync();
         await Dialog.GetByLabel("Name").FillAsync(Name);
-        await Dialog.GetByLabel("May").SelectOptionAsync("Look at files and download them");
-        await Dialog.GetByLabel("Where").SelectOptionAsync(Bucket);
+        await Dialog.GetByLabel("Access level").SelectOptionAsync("Read files");
+        await Dialog.GetByLabel("Bucket").SelectOptionAsync(Bucket);
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Create user" }).ClickAsync();
         var (key, secret) = await ReadKeyAsync();
         await Page.GetByText(key).WaitForAsync();
         (await Page.ContentAsync()).ShouldNotContain(secret);
 
-        await Page.GetByText($"May list files and read files in {Bucket}.").WaitForAsync();
+        await Page.GetByText($"Can list files and read files in {Bucket}.").WaitForAsync();
 
-        await Button("More for Rights").ClickAsync();
-        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Write a policy" }).ClickAsync();
+        await Button("More actions for Permissions").ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Create inline policy" }).ClickAsync();
         await Dialog.GetByLabel("Start from an example").SelectOptionAsync("Upload only");
         var policy = Dialog.GetByLabel("Policy", new() { Exact = true });
         await policy.FillAsync((await policy.InputValueAsync()).Replace("BUCKET", Bucket + "-new", StringComparison.Ordinal));
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Page.GetByText($"May write files in {Bucket}-new/.").WaitForAsync();
+        await Page.GetByText($"Can write files in {Bucket}-new/.").WaitForAsync();
 
         await SignOutAsync();
         await SignInAsync($"#/buckets/{Bucket}/settings", key, secret);
         await Page.GetByText("1 file, 4").WaitForAsync();
         (await Page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button).CountAsync()).ShouldBe(0);
         await Page.EvaluateAsync("bucket => { location.hash = `#/buckets/${bucket}/access`; }", Bucket);
-        await Page.GetByText("Your key may not see these settings").WaitForAsync();
+        await Page.GetByText("You do not have permission to view these settings").WaitForAsync();
         (await Page.GetByRole(AriaRole.Navigation, new() { Name = "Main" }).GetByRole(AriaRole.Link).AllInnerTextsAsync()).ShouldBe(["Buckets"]);
     }
 
@@ -49,8 +49,8 @@ public sealed class UsersTests(ConsoleBed bed) : ConsoleTest(bed)
         await SignInAsync("#/users/");
         await Button("New user").First.ClickAsync();
         await Dialog.GetByLabel("Name").FillAsync(Name);
-        await Dialog.GetByLabel("May").SelectOptionAsync("Upload, change and delete files, too");
-        await Dialog.GetByLabel("Where").SelectOptionAsync(Bucket);
+        await Dialog.GetByLabel("Access level").SelectOptionAsync("Read, write and delete files");
+        await Dialog.GetByLabel("Bucket").SelectOptionAsync(Bucket);
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Create user" }).ClickAsync();
         var (key, secret) = await ReadKeyAsync();
         await Page.GetByText($"in {Bucket}.").WaitForAsync();
@@ -72,16 +72,16 @@ public sealed class UsersTests(ConsoleBed bed) : ConsoleTest(bed)
         await Button("New group").First.ClickAsync();
         await Dialog.GetByLabel("Name").FillAsync(Name);
         await Page.Keyboard.PressAsync("Enter");
-        await Button("More for Rights").ClickAsync();
-        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Give a policy" }).ClickAsync();
+        await Button("More actions for Permissions").ClickAsync();
+        await Page.GetByRole(AriaRole.Menuitem, new() { Name = "Attach policy" }).ClickAsync();
         await Dialog.GetByLabel("Policy").SelectOptionAsync("AmazonS3ReadOnlyAccess");
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Give" }).ClickAsync();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Attach" }).ClickAsync();
         await Page.GetByRole(AriaRole.Link, new() { Name = "AmazonS3ReadOnlyAccess" }).ClickAsync();
         await Page.GetByRole(AriaRole.Link, new() { Name = Name }).ClickAsync();
 
         await Button("Delete: Delete this group").ClickAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
-        await Page.GetByText($"{Name} is deleted").WaitForAsync();
+        await Page.GetByText($"{Name} deleted").WaitForAsync();
     }
 
     [Fact]

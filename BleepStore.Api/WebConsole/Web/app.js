@@ -1,4 +1,4 @@
-// The start: who is signed in, which pages there are, and the frame around them.
+// Entry point: restores the session, loads the page modules and renders the layout.
 import { anyBusy, place as tray } from './lib/tasks.js';
 import { ask } from './lib/dialogs.js';
 import { button, fill, h, icon, menu, tool } from './lib/dom.js';
@@ -10,7 +10,7 @@ import { S3 } from './lib/s3.js';
 import { action, adminRequest, Session } from './lib/session.js';
 import { clock } from './lib/sign.js';
 
-const brand = () => h('a', { class: 'brand', href: '#/', 'aria-label': 'BleepStore, start' }, h('img', { src: 'logo.svg', alt: '', width: 28, height: 28 }), 'BleepStore');
+const brand = () => h('a', { class: 'brand', href: '#/', 'aria-label': 'BleepStore home' }, h('img', { src: 'logo.svg', alt: '', width: 28, height: 28 }), 'BleepStore');
 
 const answer = await fetch('settings.json'), settings = await answer.json();
 const ahead = Date.parse(answer.headers.get('Date')) - Date.now();
@@ -18,7 +18,7 @@ if (Math.abs(ahead) > 60_000) clock.ahead = ahead;
 const all = (await Promise.all(settings.pages.map(path => import(`./${path}`)))).map(module => module.page)
   .sort((a, b) => (a.menu?.order ?? 1000) - (b.menu?.order ?? 1000));
 
-// A file that is dropped where nothing takes it would open in place of the console.
+// Stop the browser from navigating to a file that is dropped outside a drop target.
 for (const type of ['dragover', 'drop']) addEventListener(type, e => { if (e.dataTransfer?.types.includes('Files')) e.preventDefault(); });
 
 const session = Session.restore(settings);
@@ -32,7 +32,7 @@ function signIn() {
     h('div', { class: 'brand' }, h('img', { src: 'logo.svg', alt: '', width: 36, height: 36 }), 'BleepStore'), h('h1', {}, 'Sign in'),
     form({ action: 'Sign in', send: async () => open(await Session.begin(settings, id.value.trim(), secret.value.trim())) },
       field('Access key', id), field('Secret key', secret)),
-    h('p', { class: 'hint' }, 'The server showed both when it first started.'))));
+    h('p', { class: 'hint' }, 'Use the root credentials or your own access key.'))));
   id.focus();
 }
 
@@ -40,22 +40,22 @@ function open(session) {
   session.askSecret = (reason, send) => {
     const secret = input({ type: 'password', name: 'password', autocomplete: 'current-password', required: true, autofocus: true });
     return ask({ title: 'Enter your secret key', text: reason, action: 'Continue', send: async () => { await send(secret.value.trim()); return true; } },
-      h('input', { name: 'username', autocomplete: 'username', value: session.accessKey, hidden: true, readonly: true }), field(`Secret key of ${session.accessKey}`, secret));
+      h('input', { name: 'username', autocomplete: 'username', value: session.accessKey, hidden: true, readonly: true }), field(`Secret key for ${session.accessKey}`, secret));
   };
   const pages = all.filter(page => session.has(page.needs));
   const shared = {
     settings, session, pages, s3: new S3(session, settings),
 
-    /** The admin API. */
-    admin: async (method, path, options) => adminRequest(await session.ownKey('Administration needs your key once more after a reload.'), method, path, options),
+    /** Calls the admin API. */
+    admin: async (method, path, options) => adminRequest(await session.ownKey('Re-enter your secret key to use the admin pages.'), method, path, options),
 
-    /** One action of IAM, with the key's own rights. */
-    iam: async (name, parameters) => action(settings, await session.ownKey('Users and keys need your key once more after a reload.'), 'iam', name, parameters),
+    /** Calls an IAM action with the long-term access key. */
+    iam: async (name, parameters) => action(settings, await session.ownKey('Re-enter your secret key to manage users and keys.'), 'iam', name, parameters),
   };
   const main = h('main', { id: 'main' });
   const links = pages.filter(p => p.menu && p.menu.place !== 'bucket').map(p => [p, h('a', { href: href(p.route) }, icon(p.menu.icon), h('span', {}, p.menu.label))]);
   const shell = h('div', { class: 'shell' },
-    h('a', { class: 'skip', href: '#main', onclick: e => { e.preventDefault(); main.querySelector('h1')?.focus(); } }, 'Go to the content'),
+    h('a', { class: 'skip', href: '#main', onclick: e => { e.preventDefault(); main.querySelector('h1')?.focus(); } }, 'Skip to content'),
     h('header', { class: 'side' }, brand(), h('nav', { 'aria-label': 'Main' }, links.map(([, link]) => link)), account(session)), main, tray());
   document.body.replaceChildren(shell);
 
@@ -72,11 +72,11 @@ function open(session) {
       if (!signal.aborted) fill(main, view);
     } catch (e) {
       if (!signal.aborted && e.status === 0) refreshOnceBack(refresh, signal);
-      if (!signal.aborted && !isAbort(e)) fill(main, h('div', { class: 'empty' }, icon('alert'), h('h1', { tabindex: '-1' }, 'That did not work'), h('p', { role: 'alert' }, explain(e)),
-        h('div', { class: 'buttons' }, h('a', { class: 'button', href: '#/' }, 'Go to the start'), button('Try again', refresh))));
+      if (!signal.aborted && !isAbort(e)) fill(main, h('div', { class: 'empty' }, icon('alert'), h('h1', { tabindex: '-1' }, 'Failed to load this page'), h('p', { role: 'alert' }, explain(e)),
+        h('div', { class: 'buttons' }, h('a', { class: 'button', href: '#/' }, 'Go to home page'), button('Try again', refresh))));
     }
 
-    // Whoever follows a link by keyboard or ear goes on where the new page begins.
+    // Move focus to the new page for keyboard and screen reader users.
     if (signal.aborted) return;
     main.setAttribute('aria-busy', 'false');
     const first = main.querySelector('[autofocus]');
@@ -85,7 +85,7 @@ function open(session) {
   });
 }
 
-/** A server that did not answer is asked now and then, and the page comes when it does. */
+/** Polls an unreachable server and refreshes the page when it responds. */
 function refreshOnceBack(refresh, signal) {
   const timer = setInterval(() => fetch('settings.json', { signal }).then(refresh, () => {}), 3000);
   signal.addEventListener('abort', () => clearInterval(timer));
@@ -93,7 +93,7 @@ function refreshOnceBack(refresh, signal) {
 
 function account(session) {
   const end = async () => {
-    if (anyBusy() && !await ask({ title: 'Stop what is running?', text: 'Uploads and other work end when you sign out.', action: 'Sign out', look: 'danger' })) return;
+    if (anyBusy() && !await ask({ title: 'Cancel running tasks?', text: 'Signing out cancels uploads and other tasks in progress.', action: 'Sign out', look: 'danger' })) return;
     session.end();
     location.replace('./');
   };

@@ -1,4 +1,4 @@
-// Accounts of the server: each owns buckets and has users of its own. Its key may everything in it.
+// Account management. Each account owns its buckets and users, and its root key has full access to them.
 import { ask, confirm } from '../lib/dialogs.js';
 import { button, h } from '../lib/dom.js';
 import { field, input } from '../lib/forms.js';
@@ -18,7 +18,7 @@ export function accounts({ admin, session, signal }) {
       if (!after) break;
     }
     return {
-      text: 'An account has its own buckets, users and groups, and sees nothing of the others.',
+      text: 'Each account has its own buckets, users and groups.',
       more: entries(
         found.map(c => {
           const path = `/admin/credentials/${encodeURIComponent(c.access_key)}`,
@@ -32,7 +32,7 @@ export function accounts({ admin, session, signal }) {
                 { class: 'soft' },
                 'Key ',
                 h('code', {}, c.access_key),
-                c.origin === 'configuration' ? ', from the configuration' : `, made on ${date(c.created_at)}`,
+                c.origin === 'configuration' ? ', from the configuration' : `, created ${date(c.created_at)}`,
               ),
             ],
             actions:
@@ -49,8 +49,8 @@ export function accounts({ admin, session, signal }) {
                       'trash',
                       () =>
                         confirm({
-                          title: `Delete the key of ${c.display_name}?`,
-                          text: 'Whatever signs in with it is refused. The buckets of the account stay.',
+                          title: `Delete the access key for ${c.display_name}?`,
+                          text: 'Requests signed with this key will be rejected. The account’s buckets are not deleted.',
                           action: 'Delete',
                           send: () => done(admin('DELETE', path)),
                         }),
@@ -66,10 +66,10 @@ export function accounts({ admin, session, signal }) {
     const name = input({ required: true, autofocus: true, maxlength: 128 });
     const made = await ask(
       { title: 'New account', action: 'Create account', send: () => admin('POST', '/admin/credentials', { body: { display_name: name.value } }) },
-      field('Name', name, 'Such as a team or a customer.'),
+      field('Name', name, 'For example, a team or customer name.'),
     );
     if (made) {
-      await showSecret(`Key of ${made.display_name}`, made.access_key, made.secret_key);
+      await showSecret(`Access key for ${made.display_name}`, made.access_key, made.secret_key);
       all.draw();
     }
   });

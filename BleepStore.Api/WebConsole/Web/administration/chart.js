@@ -1,4 +1,4 @@
-// Lines over time, as SVG. The pointer and the arrow keys tell the numbers of a moment; the newest stand beside the names.
+// An SVG time series chart. The legend shows the latest sample, or the one selected with the pointer or arrow keys.
 import { h } from '../lib/dom.js';
 
 const SVG = 'http://www.w3.org/2000/svg',
@@ -17,7 +17,7 @@ function s(tag, attributes, ...children) {
   return made;
 }
 
-/** A round number that is at least so large, in steps that are easy to read. */
+/** Rounds a value up to a readable axis maximum. */
 function round(value, base) {
   if (!(value > 0)) return 1;
   const unit = base ** Math.floor(Math.log(value) / Math.log(base)),
@@ -80,7 +80,7 @@ export function chart({ title, lines, format, base = 10, least = 0, signal }) {
         );
     }
     for (const l of lines) {
-      // A line is broken where nothing is known.
+      // Leave gaps for missing values.
       let path = '',
         isOn = false;
       for (const p of shown) {
@@ -127,7 +127,7 @@ export function chart({ title, lines, format, base = 10, least = 0, signal }) {
   return {
     element,
     show(all, length) {
-      // Samples that fell out at the beginning move the chosen one.
+      // Keep the same sample selected when older samples are dropped.
       const last = samples[chosen];
       [samples, span] = [[...all], length];
       if (last) chosen = Math.max(0, samples.indexOf(last));

@@ -1,4 +1,4 @@
-// Who is told of events, how much waits, and what nobody took.
+// Event targets, pending events and dead letters.
 import { confirm } from '../lib/dialogs.js';
 import { count, date, number } from '../lib/format.js';
 import { badge, entries, group, line, nothing, panels } from '../panels/panels.js';
@@ -8,35 +8,35 @@ const LETTERS = '/admin/events/dead-letters';
 export async function events({ admin, signal }) {
   const { targets } = await admin('GET', '/admin/events', { signal });
   if (targets.length === 0)
-    return nothing('server', 'Nobody is told of events', 'Name a broker, such as Redis or RabbitMQ, under queue in the configuration. Buckets can then notify it.');
+    return nothing('server', 'No event targets', 'Add a broker, such as Redis or RabbitMQ, to the queue section of the configuration to enable bucket notifications.');
 
   const target = ({ name }) =>
     line(name, signal, async () => {
       const { delivered, refused, fault } = (await admin('GET', '/admin/events', { signal })).targets.find(t => t.name === name);
       return {
-        badge: fault ? badge('Away', 'bad') : badge('Ready', 'good'),
-        text: [fault, `${count(delivered, 'event')} delivered since the start${refused ? `, ${number(refused)} times refused` : ''}`].filter(Boolean),
+        badge: fault ? badge('Unavailable', 'bad') : badge('Ready', 'good'),
+        text: [fault, `${count(delivered, 'event')} delivered since startup${refused ? `, ${count(refused, 'rejection')}` : ''}`].filter(Boolean),
       };
     });
-  const waiting = line('Waiting', signal, async () => {
+  const waiting = line('Pending', signal, async () => {
     const { pending, oldest_at: oldest, is_full: isFull } = await admin('GET', '/admin/events', { signal });
     return {
       badge: isFull && badge('Full', 'bad'),
-      text: [pending ? `${count(pending, 'event')}, the oldest since ${date(oldest)}` : 'Nothing', isFull && 'Changes that have to be told are refused until there is room.'].filter(Boolean),
+      text: [pending ? `${count(pending, 'event')}, oldest from ${date(oldest)}` : 'None', isFull && 'Writes that produce events are rejected while the queue is full.'].filter(Boolean),
     };
   });
-  const refused = line('Not taken', signal, async changed => {
+  const refused = line('Dead letters', signal, async changed => {
     const { dead_letters: letters, next } = await admin('GET', LETTERS, { signal });
     const again = letter => admin('POST', `${LETTERS}/resend`, { query: letter ? { letter } : { all: true }, body: '' });
     const drop = letter => admin('DELETE', LETTERS, { query: letter ? { letter } : { all: true } });
     return {
-      text: letters.length ? `${number(letters.length)}${next ? ' and more' : ''}` : 'Nothing',
-      actions: [letters.length > 0 && ['Send again', async () => (await again()).taken > 0]],
+      text: letters.length ? `${number(letters.length)}${next ? ' and more' : ''}` : 'None',
+      actions: [letters.length > 0 && ['Resend', async () => (await again()).taken > 0]],
       others: [
         letters.length > 0 && [
           'Drop all',
           'trash',
-          () => confirm({ title: 'Drop all events that were not taken?', text: 'Nobody will be told of them.', action: 'Drop', send: () => drop() }),
+          () => confirm({ title: 'Drop all dead letters?', text: 'These events will never be delivered.', action: 'Drop', send: () => drop() }),
           'danger',
         ],
       ],
@@ -47,7 +47,7 @@ export async function events({ admin, signal }) {
             title: `${l.type} · ${l.bucket}${l.key && `/${l.key}`}`,
             text: [`${date(l.time)}, for ${l.target.split('/')[0]}: ${l.reason}`],
             actions: [
-              ['Send again', 'history', async () => (await again(l.letter)).taken > 0],
+              ['Resend', 'history', async () => (await again(l.letter)).taken > 0],
               ['Drop', 'trash', async () => (await drop(l.letter)).taken > 0],
             ],
           })),

@@ -1,4 +1,4 @@
-// Rights for who never wrote a policy: what somebody may do, and in which bucket.
+// A form that grants common permissions without requiring a policy document.
 import { h } from '../lib/dom.js';
 import { field, select } from '../lib/forms.js';
 import { policyText } from '../panels/policies.js';
@@ -9,24 +9,24 @@ const READ = ['s3:ListBucket', 's3:GetObject'],
   CHANGE = [...READ, 's3:GetBucketVersioning', 's3:ListBucketVersions', 's3:GetObjectVersion', 's3:PutObject', 's3:DeleteObject'];
 const deeds = { read: READ, change: CHANGE };
 
-/** Fields for it, and what gives it to a user, group or role. `none` is what stands there for no rights. */
+/** Returns the form fields and a function that applies them to a user, group or role. `none` labels the option for no access. */
 export async function granting(s3, none) {
   const buckets = await s3.listBuckets().catch(() => []);
   const deed = select([
     ...(none ? [['', none]] : []),
-    ['read', 'Look at files and download them'],
-    ['change', 'Upload, change and delete files, too'],
-    ['admin', 'Everything, also users and settings'],
+    ['read', 'Read files'],
+    ['change', 'Read, write and delete files'],
+    ['admin', 'Full access, including users and settings'],
   ]);
   const place = select([[ALL, 'All buckets'], ...buckets.map(b => [b.name, b.name])], buckets.length === 1 ? buckets[0].name : ALL),
-    where = field('Where', place);
+    where = field('Bucket', place);
   const draw = () => {
     where.hidden = !deeds[deed.value];
   };
   deed.addEventListener('change', draw);
   draw();
   return {
-    element: h('div', { class: 'stack' }, field('May', deed), where),
+    element: h('div', { class: 'stack' }, field('Access level', deed), where),
     async give(iam, { word, name: parameter }, name) {
       const who = { [parameter]: name },
         bucket = place.value,

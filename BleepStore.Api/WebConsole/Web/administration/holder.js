@@ -1,4 +1,4 @@
-// One user, group or role: keys, groups, policies.
+// The details page for a user, group or role.
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { field, select } from '../lib/forms.js';
@@ -15,19 +15,19 @@ import { kinds, listed, mayChange } from './iam.js';
 
 const done = request => request.then(() => true);
 
-/** Makes a key and shows its secret; without a name for whoever is signed in. */
+/** Creates an access key and shows its secret. `user` defaults to the signed-in user. */
 export async function newKey(iam, user) {
   const xml = await iam('CreateAccessKey', user === undefined ? {} : { UserName: user });
-  return showSecret(user === undefined ? 'Your new key' : `New key of ${user}`, text(xml, 'AccessKeyId'), text(xml, 'SecretAccessKey'));
+  return showSecret(user === undefined ? 'Your new access key' : `New access key for ${user}`, text(xml, 'AccessKeyId'), text(xml, 'SecretAccessKey'));
 }
 
-/** The access keys of a user; without a name those of whoever is signed in. */
+/** Lists a user's access keys. `user` defaults to the signed-in user. */
 export const keys = ({ iam, session, signal }, user, may) =>
   line('Access keys', signal, async changed => {
     const who = user === undefined ? {} : { UserName: user },
       found = await listed(iam, 'ListAccessKeys', 'AccessKeyMetadata', who);
     return {
-      text: found.length ? 'With a key and its secret, programs and people sign in.' : 'None: nobody can sign in with one.',
+      text: found.length ? 'Access keys are used to sign in and to sign API requests.' : 'No access keys.',
       actions: [may && ['New key', () => newKey(iam, user), { icon: 'plus' }]],
       more:
         found.length > 0 &&
@@ -39,8 +39,8 @@ export const keys = ({ iam, session, signal }, user, may) =>
               about = { ...who, AccessKeyId: id };
             return {
               title: h('code', {}, id),
-              badge: isOn ? isOwn && badge('You are signed in with it') : badge('Off', 'bad'),
-              text: `Made on ${date(text(key, 'CreateDate'))}`,
+              badge: isOn ? isOwn && badge('Current session') : badge('Off', 'bad'),
+              text: `Created ${date(text(key, 'CreateDate'))}`,
               actions:
                 may && !isOwn
                   ? [
@@ -55,7 +55,7 @@ export const keys = ({ iam, session, signal }, user, may) =>
                         () =>
                           confirm({
                             title: 'Delete this key?',
-                            text: `Whatever signs in with ${id} is refused from now on.`,
+                            text: `Requests signed with ${id} will be rejected.`,
                             action: 'Delete',
                             send: () => done(iam('DeleteAccessKey', about)),
                           }),
@@ -74,7 +74,7 @@ const groupsOf = ({ iam, signal }, user, may) =>
     const mine = (await listed(iam, 'ListGroupsForUser', 'Groups', { UserName: user })).map(g => text(g, 'GroupName'));
     const join = async () => {
       const others = (await listed(iam, 'ListGroups', 'Groups')).map(g => text(g, 'GroupName')).filter(n => !mine.includes(n));
-      if (!others.length) throw new Error('There is no other group. Make one under Groups.');
+      if (!others.length) throw new Error('No groups are available. Create one on the Groups tab.');
       const choice = select(
         others.map(n => [n, n]),
         others[0],
@@ -85,7 +85,7 @@ const groupsOf = ({ iam, signal }, user, may) =>
       );
     };
     return {
-      text: mine.length ? undefined : 'None. A group gives its policies to all who are in it.',
+      text: mine.length ? undefined : 'None. Members inherit a group’s policies.',
       actions: [may && ['Add', join]],
       more:
         mine.length > 0 &&
@@ -104,34 +104,34 @@ const members = ({ iam, signal }, name, may) =>
     const found = (await listed(iam, 'GetGroup', 'Users', { GroupName: name })).map(u => text(u, 'UserName'));
     const add = async () => {
       const others = (await listed(iam, 'ListUsers', 'Users')).map(u => text(u, 'UserName')).filter(n => !found.includes(n));
-      if (!others.length) throw new Error('There is no other user. Make one under Users.');
+      if (!others.length) throw new Error('No users are available. Create one on the Users tab.');
       const choice = select(
         others.map(n => [n, n]),
         others[0],
       );
       return ask(
-        { title: `Add somebody to ${name}`, action: 'Add', send: () => done(iam('AddUserToGroup', { UserName: choice.value, GroupName: name })) },
+        { title: `Add a user to ${name}`, action: 'Add', send: () => done(iam('AddUserToGroup', { UserName: choice.value, GroupName: name })) },
         field('User', choice),
       );
     };
     return {
-      text: found.length ? undefined : 'Nobody yet.',
+      text: found.length ? undefined : 'No members.',
       actions: [may && ['Add', add]],
       more:
         found.length > 0 &&
         entries(
           found.map(user => ({
             title: h('a', { href: href('users/*part', { part: `users/${user}` }) }, user),
-            actions: may ? [['Take out', 'close', () => done(iam('RemoveUserFromGroup', { UserName: user, GroupName: name }))]] : [],
+            actions: may ? [['Remove', 'close', () => done(iam('RemoveUserFromGroup', { UserName: user, GroupName: name }))]] : [],
           })),
           changed,
         ),
     };
   });
 
-/** Policies that have a page of their own, and those that are written for one alone. */
+/** Lists the attached managed policies and inline policies. */
 const policies = ({ iam, s3, signal }, kind, name, may) =>
-  line('Rights', signal, async changed => {
+  line('Permissions', signal, async changed => {
     const { word } = kind,
       who = { [kind.name]: name };
     const [attached, own] = await Promise.all([
@@ -144,7 +144,7 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
     const write = (old, document) => {
       const title = field('Name', h('input', { value: old ?? 'files', required: true, readonly: !!old, autocomplete: 'off' }));
       return edit({
-        title: old ? `Policy ${old} of ${name}` : `New policy of ${name}`,
+        title: old ? `Policy ${old} for ${name}` : `New policy for ${name}`,
         label: 'Policy',
         text: document ?? identityExamples()[0][1],
         examples: identityExamples(),
@@ -155,21 +155,21 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
     };
     const grant = async () => {
       const rights = await granting(s3);
-      return ask({ title: `Give ${name} rights`, action: 'Give', send: () => done(rights.give(iam, kind, name)) }, rights.element);
+      return ask({ title: `Grant permissions to ${name}`, action: 'Grant', send: () => done(rights.give(iam, kind, name)) }, rights.element);
     };
     const attach = async () => {
       const arns = attached.map(p => text(p, 'PolicyArn')),
         all = (await listed(iam, 'ListPolicies', 'Policies')).map(p => [text(p, 'Arn'), text(p, 'PolicyName')]).filter(([arn]) => !arns.includes(arn));
       const choice = select(all, all[0]?.[0]);
       return ask(
-        { title: `Give ${name} a policy`, action: 'Give', send: () => done(iam(`Attach${word}Policy`, { ...who, PolicyArn: choice.value })) },
-        field('Policy', choice, 'More of them are made under Policies.'),
+        { title: `Attach a policy to ${name}`, action: 'Attach', send: () => done(iam(`Attach${word}Policy`, { ...who, PolicyArn: choice.value })) },
+        field('Policy', choice, 'Create managed policies on the Policies tab.'),
       );
     };
     return {
-      text: attached.length + own.length ? undefined : kind.word === 'User' ? 'None of its own.' : 'None yet.',
-      actions: [may && ['Give rights', grant]],
-      others: may ? [['Give a policy', 'shield', attach], ['Write a policy', 'edit', () => write()]] : [],
+      text: attached.length + own.length ? undefined : kind.word === 'User' ? 'No policies are attached directly.' : 'None yet.',
+      actions: [may && ['Grant permissions', grant]],
+      others: may ? [['Attach policy', 'shield', attach], ['Create inline policy', 'edit', () => write()]] : [],
       more:
         attached.length + own.length > 0 &&
         entries(
@@ -177,7 +177,7 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
             ...attached.map(p => ({
               title: h('a', { href: href('users/*part', { part: `policies/${text(p, 'PolicyArn')}` }) }, text(p, 'PolicyName')),
               text: 'Managed policy',
-              actions: may ? [['Take away', 'close', () => done(iam(`Detach${word}Policy`, { ...who, PolicyArn: text(p, 'PolicyArn') }))]] : [],
+              actions: may ? [['Detach', 'close', () => done(iam(`Detach${word}Policy`, { ...who, PolicyArn: text(p, 'PolicyArn') }))]] : [],
             })),
             ...own.map((p, i) => ({
               title: p.textContent,
@@ -196,7 +196,7 @@ const policies = ({ iam, s3, signal }, kind, name, may) =>
   });
 
 const trust = ({ iam, signal }, name, may) =>
-  line('Who may take it on', signal, async () => {
+  line('Trust policy', signal, async () => {
     const document = decodeURIComponent(text(await iam('GetRole', { RoleName: name }), 'AssumeRolePolicyDocument'));
     return {
       text: explainPolicy(document, { trust: true }).sentences,
@@ -205,7 +205,7 @@ const trust = ({ iam, signal }, name, may) =>
           'Change',
           () =>
             edit({
-              title: `Who may take on ${name}`,
+              title: `Trust policy for ${name}`,
               label: 'Policy',
               text: JSON.stringify(JSON.parse(document), null, 2),
               check: value => explainPolicy(value, { trust: true }),
@@ -216,7 +216,7 @@ const trust = ({ iam, signal }, name, may) =>
     };
   });
 
-/** IAM deletes only what has nothing left. */
+/** IAM requires an identity's keys, memberships and policies to be removed before it is deleted. */
 async function remove(iam, kind, name) {
   const { word } = kind,
     who = { [kind.name]: name },
@@ -240,14 +240,14 @@ export async function holder(context, place, name) {
     isSelf = place === 'users' && session.arn.endsWith(`user/${name}`);
   await iam(`Get${kind.word}`, { [kind.name]: name });
   const gone = () => {
-    say(`${name} is deleted`);
+    say(`${name} deleted`);
     location.hash = href('users/*part', { part: place === 'users' ? '' : place });
     return false;
   };
   return panels(
-    place === 'users' && group('Signing in', keys(context, name, may)),
+    place === 'users' && group('Credentials', keys(context, name, may)),
     group(
-      'What it may do',
+      'Access',
       policies(context, kind, name, may),
       place === 'users' && groupsOf(context, name, may),
       place === 'groups' && members(context, name, may),
@@ -256,21 +256,21 @@ export async function holder(context, place, name) {
     may &&
       !isSelf &&
       group(
-        'Removal',
+        'Danger zone',
         line(`Delete this ${kind.one}`, signal, () => ({
           text:
             place === 'users'
-              ? 'With its keys. Its files stay.'
+              ? 'The user’s access keys are deleted too. Files are not affected.'
               : place === 'groups'
-                ? 'Its members stay and lose what it gave them.'
-                : 'Its sessions end at once.',
+                ? 'Members lose the group’s permissions but are not deleted.'
+                : 'The role’s sessions end immediately.',
           actions: [
             [
               'Delete',
               async () =>
                 (await confirm({
                   title: `Delete ${name}?`,
-                  text: 'This cannot be taken back.',
+                  text: 'This cannot be undone.',
                   action: 'Delete',
                   send: () => done(remove(iam, kind, name)),
                 })) && gone(),

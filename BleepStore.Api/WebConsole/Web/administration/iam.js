@@ -1,7 +1,7 @@
-// What the pages of users, groups, roles and policies have in common.
+// IAM functions shared by the user, group, role and policy pages.
 import { all, text } from '../lib/xml.js';
 
-/** Who can have policies: words and parameters of IAM. */
+/** Display names and IAM parameter names for each identity type. */
 export const kinds = {
   users: { one: 'user', word: 'User', name: 'UserName' },
   groups: { one: 'group', word: 'Group', name: 'GroupName' },
@@ -10,13 +10,13 @@ export const kinds = {
 
 const PAGE = 1000;
 
-/** One page of a list: the members of that element. */
+/** Fetches one page of an IAM list action. `list` is the XML element that contains the members. */
 export async function pageOf(iam, action, list, parameters = {}, marker) {
   const xml = await iam(action, { ...parameters, MaxItems: PAGE, ...(marker && { Marker: marker }) });
   return { members: [...(all(xml, list)[0]?.children ?? [])], next: text(xml, 'IsTruncated') === 'true' ? text(xml, 'Marker') : undefined };
 }
 
-/** A whole list. */
+/** Fetches all pages of an IAM list action. */
 export async function listed(iam, action, list, parameters) {
   const found = [];
   for (let marker; ;) {
@@ -29,7 +29,7 @@ export async function listed(iam, action, list, parameters) {
 
 const rights = new WeakMap();
 
-/** True when the key may change users and not only look at them: IAM decides about rights before it misses the name. */
+/** Tests for write access with an empty CreateUser request. IAM checks permissions before it validates parameters. */
 export async function mayChange({ session, iam }) {
   if (session.arn.endsWith(':root')) return true;
   if (!rights.has(session))

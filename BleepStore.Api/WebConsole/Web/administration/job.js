@@ -1,4 +1,4 @@
-// Work of the server that takes a while: started, watched and stopped from here. Its buttons stay the same elements, so that none moves from below a finger.
+// Starts, monitors and stops a server job. Buttons are reused across updates so that they keep their position and focus.
 import { button, fill, h } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { bytes, count, date, number } from '../lib/format.js';
@@ -19,7 +19,7 @@ function sentence(run) {
     ]
       .filter(Boolean)
       .join(' · ');
-  const found = run.damaged ? `${number(run.damaged)} damaged` : run.state === 'done' ? 'no damage' : '';
+  const found = run.damaged ? `${number(run.damaged)} corrupt` : run.state === 'done' ? 'no corruption' : '';
   return `${date(run.ended_at)}: ${[found, seen].filter(Boolean).join(', ')}.${run.failure ? ` ${run.failure}` : ''}`;
 }
 
@@ -36,8 +36,8 @@ const finding = f =>
   );
 
 /**
- * @param read   async () => the run as the admin API shows it: state, phase, share, numbers, findings; or { state: 'idle' }
- * @param start  what the button does; resolves to something true when it has begun
+ * @param read   async () => the job's status from the admin API, or { state: 'idle' }
+ * @param start  handles the start button; resolves to a truthy value if the job started
  */
 export function job({ title, text, action = 'Start', read, start, stop, ended = () => undefined, signal }) {
   const name = h('h3', {}, title),
@@ -80,7 +80,7 @@ export function job({ title, text, action = 'Start', read, start, stop, ended = 
       words = look ? sentence(run) : (ended(run) ?? '');
     if (state.textContent !== words) state.textContent = words;
     if (known !== run.state)
-      fill(name, title, look && [' ', badge(run.damaged && run.state === 'done' ? 'Damage found' : look[0], run.damaged ? 'bad' : look[1])]);
+      fill(name, title, look && [' ', badge(run.damaged && run.state === 'done' ? 'Corruption found' : look[0], run.damaged ? 'bad' : look[1])]);
     known = run.state;
     const findings = run.findings ?? [];
     more.hidden = findings.length === 0;

@@ -1,17 +1,17 @@
-// Administration is signed with the key itself, whose secret a reload forgets.
+// Admin requests need the long-term secret key, which is not kept across page reloads.
 import { button } from '../lib/dom.js';
 import { isAbort } from '../lib/errors.js';
 import { heading } from '../lib/page.js';
 import { nothing } from '../panels/panels.js';
 
-/** Renders when the key is at hand. Whoever closes the question for its secret finds it again in the page. */
+/** Prompts for the secret key if needed, then renders. If the prompt is dismissed, shows a button that reopens it. */
 export async function withKey({ session, signal, refresh, page }, render) {
   try {
-    await session.ownKey('Administration needs your key once more after a reload.');
+    await session.ownKey('Re-enter your secret key to use the admin pages.');
   } catch (e) {
     if (!isAbort(e) || signal.aborted) throw e;
-    const why = 'Administration is signed with your key itself, and the page forgot its secret when it was reloaded.';
-    return [heading({ crumbs: [[page.menu.label]] }), nothing('key', 'Your secret key is needed', why, button('Enter it', refresh, { look: 'main' }))];
+    const why = 'The admin pages require your secret key, which is not saved when you reload the page.';
+    return [heading({ crumbs: [[page.menu.label]] }), nothing('key', 'Secret key required', why, button('Enter secret key', refresh, { look: 'main' }))];
   }
   return render();
 }

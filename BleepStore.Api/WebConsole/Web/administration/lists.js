@@ -23,7 +23,7 @@ const about = {
     list: 'Users',
     picture: 'user',
     none: 'No users yet',
-    hint: 'Give everybody a user of their own, with the rights they need.',
+    hint: 'Create a user for each person or application.',
     button: 'New user',
   },
   groups: {
@@ -31,7 +31,7 @@ const about = {
     list: 'Groups',
     picture: 'users',
     none: 'No groups yet',
-    hint: 'A group gives its policies to all who are in it.',
+    hint: 'Members inherit a group’s policies.',
     button: 'New group',
   },
   roles: {
@@ -39,7 +39,7 @@ const about = {
     list: 'Roles',
     picture: 'key',
     none: 'No roles yet',
-    hint: 'Users and programs take on a role for a while and get its rights.',
+    hint: 'Users and applications assume a role to get temporary permissions.',
     button: 'New role',
   },
   policies: {
@@ -47,18 +47,18 @@ const about = {
     list: 'Policies',
     picture: 'shield',
     none: 'No policies yet',
-    hint: 'What many may do, written once.',
+    hint: 'Define permissions once and attach them to users, groups or roles.',
     button: 'New policy',
   },
 };
 
-/** A user with rights and a key: all that somebody needs to sign in. */
+/** Creates a user with permissions and an access key. */
 async function createUser({ iam, s3 }) {
   const name = input({ ...NAME, autofocus: true }),
-    rights = await granting(s3, 'Nothing yet');
+    rights = await granting(s3, 'No access');
   const made = await ask(
     { title: 'New user', action: 'Create user', send: () => iam('CreateUser', { UserName: name.value }) },
-    field('Name', name, 'Such as ann.'),
+    field('Name', name, 'For example, ann.'),
     rights.element,
   );
   if (!made) return;
@@ -82,7 +82,7 @@ function create({ iam, session }, place, grid) {
       above: field('Name', name),
       send: async value => {
         await iam('CreatePolicy', { PolicyName: name.value, PolicyDocument: value });
-        say(`${name.value} is ready`);
+        say(`${name.value} created`);
         grid.reload();
       },
     });
@@ -94,7 +94,7 @@ function create({ iam, session }, place, grid) {
     {
       title: about[place].button,
       action: `Create ${kind.one}`,
-      text: place === 'roles' ? 'Users of this account can take it on whose policies allow it.' : undefined,
+      text: place === 'roles' ? 'Users in this account can assume the role if their policies allow it.' : undefined,
       send: async () => {
         await iam(`Create${kind.word}`, { [kind.name]: name.value, ...(trust && { AssumeRolePolicyDocument: trust }) });
         location.hash = to(`${place}/${name.value}`);
@@ -105,7 +105,7 @@ function create({ iam, session }, place, grid) {
   );
 }
 
-/** The list, and the button that adds to it. */
+/** Returns the list and its create button. */
 export function list(context, place, may) {
   const { iam, signal } = context,
     { action, list: members, picture, none, hint, button: label } = about[place],
@@ -156,7 +156,7 @@ export function list(context, place, may) {
   return { add, element: grid.element };
 }
 
-/** The page of a managed policy. */
+/** Renders the details page for a managed policy. */
 export async function managedPolicy({ iam, signal }, arn, may) {
   const [xml, version] = await Promise.all([iam('GetPolicy', { PolicyArn: arn }), iam('GetPolicyVersion', { PolicyArn: arn, VersionId: 'v1' })]);
   const document = decodeURIComponent(text(version, 'Document')),
@@ -167,7 +167,7 @@ export async function managedPolicy({ iam, signal }, arn, may) {
   const remove = async () => {
     const isGone = await confirm({
       title: 'Delete this policy?',
-      text: holders.length ? 'It is taken away from all who have it.' : 'This cannot be taken back.',
+      text: holders.length ? 'It will be detached from all users, groups and roles.' : 'This cannot be undone.',
       action: 'Delete',
       send: async () => {
         for (const [place, name] of holders) await iam(`Detach${kinds[place].word}Policy`, { PolicyArn: arn, [kinds[place].name]: name });
@@ -176,25 +176,25 @@ export async function managedPolicy({ iam, signal }, arn, may) {
       },
     });
     if (isGone) {
-      say('The policy is deleted');
+      say('Policy deleted');
       location.hash = to('policies');
     }
   };
   return panels(
     group(
-      'What it says',
-      line('Rights', signal, () => ({
+      'Summary',
+      line('Permissions', signal, () => ({
         text: text(xml, 'Description'),
         more: [
           saying(explainPolicy(document).sentences),
-          h('details', {}, h('summary', {}, 'The whole document'), h('pre', {}, JSON.stringify(JSON.parse(document), null, 2))),
+          h('details', {}, h('summary', {}, 'Policy document'), h('pre', {}, JSON.stringify(JSON.parse(document), null, 2))),
         ],
       })),
     ),
     group(
-      'Who has it',
+      'Attached to',
       line('Users, groups and roles', signal, () => ({
-        text: holders.length ? undefined : 'Nobody yet. Give it to somebody on the page of a user, group or role.',
+        text: holders.length ? undefined : 'Not attached. Open a user, group or role to attach this policy.',
         more:
           holders.length > 0 && entries(holders.map(([place, name]) => ({ title: h('a', { href: to(`${place}/${name}`) }, name), text: kinds[place].one }))),
       })),
@@ -202,16 +202,16 @@ export async function managedPolicy({ iam, signal }, arn, may) {
     may &&
       isOwn &&
       group(
-        'Removal',
+        'Danger zone',
         line('Delete this policy', signal, () => ({
-          text: 'A policy cannot be changed: make a new one, give it to those who need it, then delete this one.',
+          text: 'Managed policies cannot be edited. Create and attach a replacement, then delete this policy.',
           actions: [['Delete', remove, { look: 'danger' }]],
         })),
       ),
   );
 }
 
-/** Who is signed in. */
+/** Renders the signed-in user's details. */
 export const self = context =>
   panels(
     group(
@@ -222,5 +222,5 @@ export const self = context =>
         ['ARN', context.session.arn],
       ]),
     ),
-    group('Signing in', keys(context, undefined, true)),
+    group('Credentials', keys(context, undefined, true)),
   );

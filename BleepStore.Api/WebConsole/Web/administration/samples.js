@@ -1,11 +1,11 @@
-// What the server's metrics were in the last hour, for as long as this page is open. Counters become rates between two looks.
+// Polls the server's metrics while the page is open, converts counters to rates, and keeps one hour of samples.
 const HOUR = 3600_000,
   SOON = 1000,
   OFTEN = 5000,
   QUICK = 10,
   SPAN = 8000;
 
-// Looks of the last seconds: a rate over less would jump with every request.
+// Rates are averaged over the last few polls to smooth out individual requests.
 const looks = [],
   kept = [],
   listeners = new Set();
@@ -33,7 +33,7 @@ function read({ metrics }, state) {
   };
 }
 
-/** The time within which that share of the answers came, by the histogram's counts; undefined without answers. */
+/** Estimates a latency quantile from histogram buckets. Returns undefined if there were no requests. */
 function quantile(bounds, counts, share) {
   const total = counts.reduce((a, b) => a + b, 0);
   if (!total) return undefined;
@@ -49,7 +49,7 @@ function quantile(bounds, counts, share) {
 }
 
 function rates(now, then) {
-  // A counter that fell began anew with its server.
+  // A counter that decreased was reset by a server restart.
   const seconds = (now.at - then.at) / 1000,
     grown = (a, b) => (a >= b ? a - b : a),
     rate = name => grown(now[name], then[name]) / seconds;
@@ -84,7 +84,7 @@ async function look(admin) {
   timer = setTimeout(() => look(admin), kept.length < QUICK ? SOON : OFTEN);
 }
 
-/** Calls the listener with all samples now and whenever there is one more, or with what went wrong. */
+/** Calls the listener with all samples after each poll. If the poll failed, the error is the second argument. */
 export function watch(admin, signal, listener) {
   listeners.add(listener);
   signal.addEventListener('abort', () => listeners.delete(listener));

@@ -1,4 +1,4 @@
-// How the server is: its state, metrics, checks, backups and configuration.
+// The server's status, metrics, integrity check, backup and configuration tabs.
 import { ask } from '../lib/dialogs.js';
 import { fill, h, icon } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
@@ -20,17 +20,17 @@ export async function state({ admin, signal }) {
       fill(
         box,
         facts([
-          ['State', s.is_draining ? badge('Stopping', 'bad') : s.is_ready ? badge('Ready', 'good') : badge('Not ready', 'bad')],
-          ['Runs since', date(s.started_at)],
+          ['Status', s.is_draining ? badge('Stopping', 'bad') : s.is_ready ? badge('Ready', 'good') : badge('Not ready', 'bad')],
+          ['Started', date(s.started_at)],
           ['Version', s.version],
           ['Region', s.region],
           ['Buckets', number(s.buckets)],
           ['Objects', number(s.objects)],
           ['Stored', bytes(s.bytes)],
-          ['Requests right now', number(s.requests_in_flight)],
-          ['Space for files', space(s.storage) ?? s.storage.backend],
-          ['Space for metadata', space(s.metadata) ?? s.metadata.engine],
-          ['Lasts beyond a restart', s.storage.is_durable && s.metadata.is_durable ? 'Yes' : badge('No: all is in memory', 'bad')],
+          ['Requests in flight', number(s.requests_in_flight)],
+          ['Object storage', space(s.storage) ?? s.storage.backend],
+          ['Metadata storage', space(s.metadata) ?? s.metadata.engine],
+          ['Persistent', s.storage.is_durable && s.metadata.is_durable ? 'Yes' : badge('No (in memory)', 'bad')],
         ]),
       );
     };
@@ -43,7 +43,7 @@ export async function state({ admin, signal }) {
       });
   }, OFTEN);
   signal.addEventListener('abort', () => clearTimeout(timer));
-  return panels(h('section', { class: 'group', 'aria-label': 'State' }, box));
+  return panels(h('section', { class: 'group', 'aria-label': 'Status' }, box));
 }
 
 const second = format => value => `${format(value)}/s`,
@@ -54,13 +54,13 @@ export function metrics({ admin, signal }) {
   const charts = [
     chart({ title: 'Requests', format: second(whole), least: 1, signal, lines: [{ label: 'All', look: 'main', value: s => s.requests }] }),
     chart({
-      title: 'Refused and failed',
+      title: 'Errors',
       format: second(whole),
       least: 1,
       signal,
       lines: [
-        { label: 'Refused (4xx)', look: 'soft', value: s => s.refused },
-        { label: 'Failed (5xx)', look: 'bad', value: s => s.failed },
+        { label: 'Client (4xx)', look: 'soft', value: s => s.refused },
+        { label: 'Server (5xx)', look: 'bad', value: s => s.failed },
       ],
     }),
     chart({
@@ -75,17 +75,17 @@ export function metrics({ admin, signal }) {
       ],
     }),
     chart({
-      title: 'Time for an answer',
+      title: 'Latency',
       format: time,
       least: 0.01,
       signal,
       lines: [
-        { label: 'Half within', look: 'main', value: s => s.half },
-        { label: '95 % within', look: 'soft', value: s => s.most },
+        { label: 'p50', look: 'main', value: s => s.half },
+        { label: 'p95', look: 'soft', value: s => s.most },
       ],
     }),
     chart({ title: 'Stored', format: bytes, base: 1024, least: 1024, signal, lines: [{ label: 'Files', look: 'main', value: s => s.stored }] }),
-    chart({ title: 'Free space', format: bytes, base: 1024, least: 1024, signal, lines: [{ label: 'For files', look: 'good', value: s => s.free }] }),
+    chart({ title: 'Free space', format: bytes, base: 1024, least: 1024, signal, lines: [{ label: 'Object storage', look: 'good', value: s => s.free }] }),
   ];
   const span = select(
       [
@@ -108,7 +108,7 @@ export function metrics({ admin, signal }) {
   return h(
     'div',
     { class: 'panels full' },
-    h('div', { class: 'toolbar' }, h('div', { class: 'span' }, span), h('p', { class: 'soft' }, 'Drawn from the moment this page was first opened.')),
+    h('div', { class: 'toolbar' }, h('div', { class: 'span' }, span), h('p', { class: 'soft' }, 'History starts when you first open this page.')),
     fault,
     h(
       'div',
@@ -126,38 +126,38 @@ export function checks({ admin, signal }) {
       whole = h('input', {});
     return ask(
       {
-        title: 'Read all files',
+        title: 'Start a scrub',
         action: 'Start',
-        text: 'Requests go on meanwhile.',
+        text: 'The server keeps handling requests during the scrub.',
         send: async () => {
           await admin('POST', '/admin/scrub', { query: { rate: rate.value.trim() || undefined, checksums: whole.checked || undefined }, body: '' });
           return true;
         },
       },
-      field('At most, each second', rate, 'Such as 50MiB; 0 for as fast as it goes.'),
-      check('Compare clients’ checksums, too', whole, 'Takes more time of the processor.'),
+      field('Read limit per second', rate, 'For example, 50MiB. Enter 0 for no limit.'),
+      check('Also verify client checksums', whole, 'Uses more CPU.'),
     );
   };
   return panels(
     group(
       'Integrity checks',
       job({
-        title: 'Files',
-        text: 'Reads every byte and holds it against its checksum.',
+        title: 'Scrub',
+        text: 'Reads all object data and verifies its checksums.',
         ...of('scrub', view => {
           scrubbed = view.last_scrubbed;
           return view.scrub;
         }),
         start: scrub,
         signal,
-        ended: () => (scrubbed ? `Last done on ${date(scrubbed)}.` : 'Not yet since the server’s start.'),
+        ended: () => (scrubbed ? `Last completed ${date(scrubbed)}.` : 'Not run since startup.'),
       }),
       job({
-        title: 'Records',
-        text: 'Holds what the server knows of its files against what is there.',
+        title: 'Consistency check',
+        text: 'Checks that metadata and object data are consistent (fsck).',
         ...of('fsck', view => view),
         signal,
-        ended: () => 'Not yet since the server’s start.',
+        ended: () => 'Not run since startup.',
         start: async () => {
           await admin('POST', '/admin/fsck', { body: '' });
           return true;
@@ -182,7 +182,7 @@ export async function backups({ admin, signal }) {
     const remote = h(
       'div',
       { class: 'stack', hidden: true },
-      field('Address of the other server', url),
+      field('S3 endpoint URL', url),
       h('div', { class: 'pair' }, field('Access key', id), field('Secret key', secret)),
     );
     const shown = () => {
@@ -203,10 +203,10 @@ export async function backups({ admin, signal }) {
           return true;
         },
       },
-      field('To', target, 'A folder of the server’s machine, or s3://bucket/folder on another server.'),
+      field('Destination', target, 'A directory on the server, or s3://bucket/prefix.'),
       remote,
-      h('div', { class: 'pair' }, field('Keep the newest', keep), field('At most, each second', rate)),
-      check('With the root key', key, 'Whoever reads such a backup reads everything. Without it, keep root.key in another place: a restore needs it.'),
+      h('div', { class: 'pair' }, field('Snapshots to keep', keep), field('Read limit per second', rate)),
+      check('Include the root key', key, 'Anyone with access to the backup can then decrypt it. If you omit the key, store root.key separately, because a restore requires it.'),
     );
   };
   return panels(
@@ -214,21 +214,21 @@ export async function backups({ admin, signal }) {
       'Backups',
       job({
         title: 'Back up now',
-        text: 'Copies the whole store as it is at one moment; each next one copies only what is new.',
+        text: 'Creates a point-in-time snapshot of the store. Later backups copy only new data.',
         signal,
         start,
         stop: () => admin('DELETE', '/admin/backup'),
-        ended: () => 'None since the server’s start.',
+        ended: () => 'Not run since startup.',
         read: async () => {
           latest = await admin('GET', '/admin/backup', { signal });
           return latest.backup;
         },
       }),
-      line('On a schedule', signal, () => ({
+      line('Scheduled backups', signal, () => ({
         badge: set('backup.target') ? badge('On', 'good') : badge('Off'),
         text: set('backup.target')
-          ? `To ${set('backup.target')}, ${set('backup.interval')} after the latest one.`
-          : 'Set backup.target and backup.interval in the configuration, and the server backs up by itself.',
+          ? `Every ${set('backup.interval')} to ${set('backup.target')}.`
+          : 'Set backup.target and backup.interval in the configuration to enable scheduled backups.',
       })),
     ),
   );
@@ -238,7 +238,7 @@ export async function configuration({ admin, signal }) {
   const { settings } = await admin('GET', '/admin/config', { signal }),
     search = h('input', { type: 'search', placeholder: 'Find a setting…', 'aria-label': 'Find a setting' }),
     body = h('tbody'),
-    none = h('p', { class: 'soft', hidden: true }, 'No setting has that in its name or value.');
+    none = h('p', { class: 'soft', hidden: true }, 'No matching settings.');
   const show = () => {
     const found = Object.entries(settings).filter(([name, { value }]) => `${name} ${value}`.toLowerCase().includes(search.value.trim().toLowerCase()));
     fill(
@@ -264,7 +264,7 @@ export async function configuration({ admin, signal }) {
       'div',
       { class: 'toolbar' },
       h('div', { class: 'search' }, icon('search'), search),
-      h('p', { class: 'soft' }, 'As it is in force. Changes are made in the configuration and need a restart.'),
+      h('p', { class: 'soft' }, 'To change a setting, edit the configuration and restart the server.'),
     ),
     h(
       'div',
@@ -278,7 +278,7 @@ export async function configuration({ admin, signal }) {
           h(
             'tr',
             {},
-            ['Setting', 'Value', 'From'].map(t => h('th', { scope: 'col' }, t)),
+            ['Setting', 'Value', 'Source'].map(t => h('th', { scope: 'col' }, t)),
           ),
         ),
         body,

@@ -1,4 +1,4 @@
-// Who may reach a bucket: public access, its policy, whose the files are, other websites, and the bucket as a website.
+// Bucket access settings: public access, policy, object ownership, CORS and website hosting.
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { check, field, input } from '../lib/forms.js';
@@ -10,10 +10,10 @@ import { bucketExamples, explainPolicy } from '../panels/policies.js';
 import { read, wholeDocument, write } from './place.js';
 
 const guards = [
-  ['BlockPublicAcls', 'Refuse new lists that let everybody in'],
-  ['IgnorePublicAcls', 'Take no notice of lists that let everybody in'],
-  ['BlockPublicPolicy', 'Refuse new policies that let everybody in'],
-  ['RestrictPublicBuckets', 'With a policy that lets everybody in, let in only users of the account'],
+  ['BlockPublicAcls', 'Block new public ACLs'],
+  ['IgnorePublicAcls', 'Ignore all public ACLs'],
+  ['BlockPublicPolicy', 'Block new public bucket policies'],
+  ['RestrictPublicBuckets', 'Restrict access to this account if the bucket policy is public'],
 ];
 
 export const publicAccess = (place, changed) =>
@@ -39,19 +39,19 @@ export const publicAccess = (place, changed) =>
     const change = () => {
       const boxes = guards.map(([name, label]) => [name, h('input', { checked: set.includes(name) }), label]);
       return ask(
-        { title: 'Guard against public access', action: 'Save', send: () => save(boxes.filter(([, box]) => box.checked).map(([name]) => name)) },
+        { title: 'Block public access', action: 'Save', send: () => save(boxes.filter(([, box]) => box.checked).map(([name]) => name)) },
         boxes.map(([, box, label]) => check(label, box)),
       );
     };
     return {
       badge: isPublic ? badge('Public', 'bad') : badge('Private', 'good'),
       text: [
-        isPublic ? 'Everybody may use what the policy or the list of this bucket allows them, without a key.' : 'Only who has a key may use this bucket.',
+        isPublic ? 'The bucket policy or ACL allows public access.' : 'The bucket policy and ACL do not allow public access.',
         set.length === guards.length
-          ? 'No policy and no list can open it to everybody.'
+          ? 'All public access is blocked.'
           : set.length
-            ? 'Some policies or lists can open it to everybody.'
-            : 'A policy or a list can open it to everybody.',
+            ? 'Public access is partially blocked.'
+            : 'Public access is not blocked, so a policy or ACL can grant it.',
       ],
       actions: [may && set.length < guards.length && ['Block all', () => save(guards.map(([name]) => name))]],
       others: may ? [['Choose what to block', 'settings', change]] : [],
@@ -70,7 +70,7 @@ export const policy = (place, account, changed) =>
     const change = async () =>
       after(
         await edit({
-          title: `Policy of ${place.bucket}`,
+          title: `Policy for ${place.bucket}`,
           label: 'Policy',
           text: current ? JSON.stringify(JSON.parse(current), null, 2) : '',
           examples: bucketExamples(place.bucket, account),
@@ -80,9 +80,9 @@ export const policy = (place, account, changed) =>
               explainPolicy(value, { bucket: place.bucket }).isPublic &&
               !said?.isPublic &&
               !(await confirm({
-                title: 'Open it to everybody?',
-                text: 'Whoever can reach this server may then do what the policy allows, without a key.',
-                action: 'Open it',
+                title: 'Make this bucket public?',
+                text: 'Anyone who can reach this server will be able to perform the allowed actions without credentials.',
+                action: 'Make public',
               }))
             )
               return false;
@@ -94,23 +94,23 @@ export const policy = (place, account, changed) =>
       after(
         await confirm({
           title: 'Remove the policy?',
-          text: 'What it allows and denies is then up to the policies of each user.',
+          text: 'User policies and ACLs will control access to this bucket.',
           action: 'Remove',
           send: () => write(place, 'policy'),
         }),
       );
     return {
-      text: current ? undefined : 'None. The policies of each user decide.',
-      more: current && saying(said.faults.length ? ['A policy that only the whole document tells.'] : said.sentences),
-      actions: [may && [current ? 'Change' : 'Write one', change]],
+      text: current ? undefined : 'No bucket policy.',
+      more: current && saying(said.faults.length ? ['This policy cannot be summarized. Open it to see the details.'] : said.sentences),
+      actions: [may && [current ? 'Change' : 'Create', change]],
       others: current && place.may('DeleteBucketPolicy') ? [['Remove', 'trash', remove, 'danger']] : [],
     };
   });
 
 const owners = [
-  ['BucketOwnerEnforced', 'The owner of the bucket', 'Everything in it is yours. Policies alone decide who may what.'],
-  ['BucketOwnerPreferred', 'Mostly the owner of the bucket', 'Files that others upload are yours when they say so.'],
-  ['ObjectWriter', 'Whoever uploads a file', 'Lists of access control count for the bucket and for each file.'],
+  ['BucketOwnerEnforced', 'Bucket owner enforced', 'ACLs are disabled; policies control access.'],
+  ['BucketOwnerPreferred', 'Bucket owner preferred', 'The bucket owner owns files uploaded with the bucket-owner-full-control ACL.'],
+  ['ObjectWriter', 'Object writer', 'The uploading account owns the file. ACLs are enabled.'],
 ];
 
 export const ownership = place =>
@@ -118,10 +118,10 @@ export const ownership = place =>
     const current = text((await read(place, 'ownershipControls'))?.xml, 'ObjectOwnership') ?? 'ObjectWriter',
       [, title, about] = owners.find(([name]) => name === current);
     const change = () => {
-      const how = choices('Whose the files are', owners, current);
+      const how = choices('Object ownership', owners, current);
       return ask(
         {
-          title: 'Whose the files are',
+          title: 'Object ownership',
           action: 'Save',
           send: () => write(place, 'ownershipControls', element('OwnershipControls', [element('Rule', [element('ObjectOwnership', how.read())])])),
         },
@@ -133,9 +133,9 @@ export const ownership = place =>
 
 const methods = [
   ['GET', 'Read files'],
-  ['HEAD', 'Ask about files'],
+  ['HEAD', 'Read metadata'],
   ['PUT', 'Upload files'],
-  ['POST', 'Upload by form'],
+  ['POST', 'Upload with forms'],
   ['DELETE', 'Delete files'],
 ];
 
@@ -185,14 +185,14 @@ export const cors = place =>
         shown = input({ value: (old?.shown ?? ['ETag']).join(' ') });
       return ask(
         {
-          title: old ? 'Change the rule' : 'Allow a website',
+          title: old ? 'Edit CORS rule' : 'Add CORS rule',
           action: 'Save',
-          text: 'Browsers let pages of other addresses use this bucket only when it says so. They need a key or a link all the same.',
+          text: 'CORS rules let web pages on other origins send requests to this bucket. They do not grant any permissions.',
           send: () => {
             const allowed = boxes.filter(([, box]) => box.checked).map(([name]) => name),
               wrong = linesOf(origins.value).find(o => o !== '*' && !/^[a-z][a-z0-9+.-]*:\/\/[^/\s]+$/i.test(o));
-            if (wrong) throw new Error(`Write ${wrong} as an address without a path, such as https://www.example.com.`);
-            if (!allowed.length) throw new Error('Tick what pages may do.');
+            if (wrong) throw new Error(`${wrong} is not a valid origin. Enter a URL without a path, such as https://www.example.com.`);
+            if (!allowed.length) throw new Error('Select at least one method.');
             const made = {
               id: old?.id,
               origins: linesOf(origins.value),
@@ -204,29 +204,29 @@ export const cors = place =>
             return save(old ? rules.map(r => (r === old ? made : r)) : [...rules, made]);
           },
         },
-        field('Addresses of the websites', origins, 'One a line; * for all.'),
+        field('Allowed origins', origins, 'Enter one origin per line, or * for any origin.'),
         h(
           'fieldset',
           {},
-          h('legend', {}, 'Their pages may'),
+          h('legend', {}, 'Allowed methods'),
           boxes.map(([, box, label]) => check(label, box)),
         ),
         h(
           'details',
           {},
           h('summary', {}, 'Headers'),
-          h('div', { class: 'stack' }, field('Headers that pages may send', headers), field('Headers that pages may read', shown)),
+          h('div', { class: 'stack' }, field('Allowed request headers', headers), field('Exposed response headers', shown)),
         ),
       );
     };
     return {
-      text: rules.length ? undefined : 'Pages of other websites cannot use this bucket.',
+      text: rules.length ? undefined : 'No CORS rules.',
       more:
         rules.length > 0 &&
         entries(
           rules.map(r => ({
-            title: r.origins.map(o => (o === '*' ? 'All websites' : o)).join(', '),
-            text: `May ${r.methods.map(m => (methods.find(([n]) => n === m)?.[1] ?? m).toLowerCase()).join(', ')}.`,
+            title: r.origins.map(o => (o === '*' ? 'Any origin' : o)).join(', '),
+            text: `Can ${r.methods.map(m => (methods.find(([n]) => n === m)?.[1] ?? m).toLowerCase()).join(', ')}.`,
             actions: may
               ? [
                   ['Change', 'edit', () => change(r)],
@@ -236,7 +236,7 @@ export const cors = place =>
           })),
           changed,
         ),
-      actions: [may && ['Allow a website', () => change()]],
+      actions: [may && ['Add rule', () => change()]],
       others: may
         ? [
             wholeDocument(
@@ -244,7 +244,7 @@ export const cors = place =>
               'cors',
               xml,
               '<CORSConfiguration>\n  <CORSRule>\n    <AllowedMethod>GET</AllowedMethod>\n    <AllowedOrigin>*</AllowedOrigin>\n  </CORSRule>\n</CORSConfiguration>',
-              'Rules for other websites (CORS)',
+              'CORS rules',
             ),
           ]
         : [],
@@ -263,18 +263,18 @@ export const website = place =>
       const start = input({ value: index ?? 'index.html', required: true }),
         missing = input({ value: fault ?? '', placeholder: '404.html' }),
         host = input({ value: text(redirect, 'HostName'), required: true, placeholder: 'www.example.com' });
-      const pages = h('div', { class: 'stack' }, field('Page of a folder', start), field('Page for what is not there', missing)),
-        other = field('Address without https://', host);
+      const pages = h('div', { class: 'stack' }, field('Index document', start), field('Error document', missing)),
+        other = field('Redirect host name', host);
       const show = kind => {
           pages.hidden = start.disabled = kind !== 'pages';
           other.hidden = host.disabled = kind === 'pages';
         },
         first = redirect ? 'redirect' : 'pages';
       const how = choices(
-        'What visitors get',
+        'Hosting type',
         [
-          ['pages', 'The files of this bucket'],
-          ['redirect', 'Another website'],
+          ['pages', 'Serve files from this bucket'],
+          ['redirect', 'Redirect to another host'],
         ],
         first,
         show,
@@ -307,10 +307,10 @@ export const website = place =>
     return {
       badge: xml ? badge('On', 'good') : badge('Off'),
       text: redirect
-        ? `Visitors are sent on to ${text(redirect, 'HostName')}.`
+        ? `Requests are redirected to ${text(redirect, 'HostName')}.`
         : index
-          ? `Folders show their ${index}${fault ? `, and what is not there ${fault}` : ''}. Visitors see only files that everybody may read.${routes ? ' There are rules for single addresses, too.' : ''}`
-          : 'Browsers get no pages from this bucket.',
+          ? `Index document: ${index}${fault ? `. Error document: ${fault}` : ''}. Only public files are served.${routes ? ' Routing rules also apply.' : ''}`
+          : 'Static website hosting is disabled.',
       actions: [may && !routes && [xml ? 'Change' : 'Turn on', change]],
       others: [
         may &&

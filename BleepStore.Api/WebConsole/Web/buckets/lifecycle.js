@@ -1,4 +1,4 @@
-// What becomes of files by themselves. A rule is read from its element and written back whole, so that the form keeps what it has no field for.
+// Lifecycle rules. Each rule is parsed and written back in full, to preserve settings that the form does not show.
 import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { field, input } from '../lib/forms.js';
@@ -50,12 +50,12 @@ function written(rule) {
   ]);
 }
 
-/** A name for a rule that gets none. */
+/** Returns an unused default rule name. */
 function freeName(list) {
   for (let n = list.length + 1; ; n++) if (!list.some(r => r.id === `Rule ${n}`)) return `Rule ${n}`;
 }
 
-/** What a rule does, one sentence for each of its deeds. */
+/** Describes a rule with one sentence per action. */
 export function sentences(rule) {
   const tests = [
     rule.prefix && `in ${rule.prefix}`,
@@ -68,11 +68,11 @@ export function sentences(rule) {
     .map(t => ` ${t}`)
     .join('')}`;
   return [
-    rule.days && `Deletes ${which} ${count(rule.days, 'day')} after their last change.`,
-    rule.date && `Deletes ${which} from ${day(rule.date)} on.`,
-    rule.oldDays && `Removes earlier versions of ${which} after ${count(rule.oldDays, 'day')}${rule.keep ? `, but keeps the newest ${rule.keep}` : ''}.`,
-    rule.uploadDays && `Gives up uploads ${rule.prefix ? `to ${rule.prefix} ` : ''}that are not finished after ${count(rule.uploadDays, 'day')}.`,
-    rule.markers && `Removes what is left of deleted ${which}.`,
+    rule.days && `Deletes ${which} ${count(rule.days, 'day')} after upload.`,
+    rule.date && `Deletes ${which} starting ${day(rule.date)}.`,
+    rule.oldDays && `Removes noncurrent versions of ${which} after ${count(rule.oldDays, 'day')}${rule.keep ? `, but keeps the newest ${rule.keep}` : ''}.`,
+    rule.uploadDays && `Aborts uploads ${rule.prefix ? `to ${rule.prefix} ` : ''}that are incomplete after ${count(rule.uploadDays, 'day')}.`,
+    rule.markers && `Removes expired delete markers for ${which}.`,
   ].filter(Boolean);
 }
 
@@ -86,24 +86,24 @@ function askRule(rule, save, free) {
   const larger = size('Larger than, in MB', old.larger),
     smaller = size('Smaller than, in MB', old.smaller);
   const days = numeral('Days until files are deleted', old.days ?? 30),
-    oldDays = numeral('Days until earlier versions are removed', old.oldDays ?? 30),
-    uploadDays = numeral('Days until uploads are given up', old.uploadDays ?? 7);
-  const keep = numeral('Versions that are kept', old.keep, { required: false, max: 100, placeholder: '0' });
-  const expires = ticked(!!old.days, 'Delete files', days, 'days after their last change'),
-    removes = ticked(!!old.oldDays, 'Remove earlier versions', 'after', oldDays, 'days, but keep the newest', keep);
-  const aborts = ticked(!!old.uploadDays, 'Give up unfinished uploads', 'after', uploadDays, 'days'),
-    clears = ticked(!!old.markers, 'Remove what is left of deleted files without versions');
+    oldDays = numeral('Days until noncurrent versions are removed', old.oldDays ?? 30),
+    uploadDays = numeral('Days until uploads are aborted', old.uploadDays ?? 7);
+  const keep = numeral('Versions to keep', old.keep, { required: false, max: 100, placeholder: '0' });
+  const expires = ticked(!!old.days, 'Delete files', days, 'days after upload'),
+    removes = ticked(!!old.oldDays, 'Remove noncurrent versions', 'after', oldDays, 'days, but keep the newest', keep);
+  const aborts = ticked(!!old.uploadDays, 'Abort incomplete uploads', 'after', uploadDays, 'days'),
+    clears = ticked(!!old.markers, 'Remove expired delete markers');
   const isOn = h('input', { type: 'checkbox', id: 'rule-on', checked: old.isOn });
   return ask(
     {
-      title: rule ? 'Change the rule' : 'New rule',
+      title: rule ? 'Edit rule' : 'New rule',
       action: 'Save',
       send: () => {
-        if (![expires, removes, aborts, clears].some(t => t.isOn) && !old.date) throw new Error('Tick what the rule does.');
+        if (![expires, removes, aborts, clears].some(t => t.isOn) && !old.date) throw new Error('Select at least one action.');
         if (expires.isOn && clears.isOn)
-          throw new Error('What is left of deleted files goes by itself where files are deleted after some days. Untick one of the two.');
+          throw new Error('A rule that deletes files already removes expired delete markers. Select only one of these actions.');
         if ((tag.value || larger.value || smaller.value) && (aborts.isOn || clears.isOn))
-          throw new Error('Uploads and deleted files have neither tags nor size. Make a rule of its own for them.');
+          throw new Error('Tag and size filters do not apply to incomplete uploads or delete markers. Create a separate rule for those actions.');
         const size = control => (control.value === '' ? undefined : Math.round(control.value * MEGABYTE));
         return save({
           id: name.value || free,
@@ -122,25 +122,25 @@ function askRule(rule, save, free) {
       },
     },
     field('Name', name),
-    field('Names of the files begin with', prefix, 'Such as logs/ for a folder.'),
+    field('Key prefix', prefix, 'For example, logs/ to match a folder.'),
     h(
       'details',
       { open: old.tags.length > 0 || old.larger !== undefined || old.smaller !== undefined },
-      h('summary', {}, 'Only some of these files'),
+      h('summary', {}, 'Filter by tag or size'),
       h(
         'div',
         { class: 'stack' },
-        h('div', { class: 'pair' }, field('With the tag', tag), field('Its value', value)),
+        h('div', { class: 'pair' }, field('Tag key', tag), field('Tag value', value)),
         h('div', { class: 'pair' }, field('Larger than (MB)', larger), field('Smaller than (MB)', smaller)),
       ),
     ),
     h(
       'fieldset',
       {},
-      h('legend', {}, 'What happens'),
+      h('legend', {}, 'Actions'),
       [expires, removes, aborts, clears].map(t => t.element),
     ),
-    h('div', { class: 'check' }, isOn, h('label', { for: 'rule-on' }, 'This rule is on')),
+    h('div', { class: 'check' }, isOn, h('label', { for: 'rule-on' }, 'Enable this rule')),
   );
 }
 
@@ -153,8 +153,8 @@ export const rules = place =>
     const replaced = (old, made) => save(list.map(r => (r === old ? made : r)));
     return {
       text: list.length
-        ? 'They run by themselves, about once a day.'
-        : 'Files stay until somebody deletes them. A rule can delete old ones, thin out versions and clear away unfinished uploads.',
+        ? 'Rules are applied automatically in the background.'
+        : 'No rules. Add one to delete old files, remove noncurrent versions or abort incomplete uploads.',
       more:
         list.length > 0 &&
         entries(

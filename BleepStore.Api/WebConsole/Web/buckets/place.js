@@ -1,14 +1,14 @@
-// What the lines of a bucket's settings are given: the bucket, and what the key may do with it.
+// Shared context and requests for the bucket settings pages.
 import { edit, pretty } from '../panels/editor.js';
 import { nothing } from '../panels/panels.js';
 
-/** The bucket with what S3 has no request for: what the key may do with it, and how much is in it. */
+/** Loads the bucket's usage and the user's permissions on it. */
 export const placeOf = async ({ s3, session, signal }, bucket) => ({ s3, bucket, signal, ...(await session.rights(signal, bucket)) });
 
-/** What stands where the key may see no setting. */
-export const hidden = () => nothing('lock', 'Your key may not see these settings', 'Ask whoever gave it to you when you need to.');
+/** The placeholder for users who cannot read any of the settings. */
+export const hidden = () => nothing('lock', 'You do not have permission to view these settings', 'Ask your administrator for access.');
 
-/** A configuration of the bucket; undefined where it has none. */
+/** Reads a bucket configuration. Returns undefined if it is not set. */
 export async function read({ s3, bucket, signal }, name) {
   try {
     return await s3.read({ bucket, query: { [name]: '' }, signal });
@@ -18,21 +18,21 @@ export async function read({ s3, bucket, signal }, name) {
   }
 }
 
-/** Sets a configuration, or removes it where there is no document. */
+/** Writes a bucket configuration, or deletes it if `document` is undefined. */
 export async function write({ s3, bucket }, name, document) {
   await s3.send(document === undefined ? 'DELETE' : 'PUT', { bucket, query: { [name]: '' }, body: document === undefined ? undefined : `${document}` });
   return true;
 }
 
-/** The item of a menu that opens the whole document; `empty` is what stands there before anything is set. */
+/** Returns a menu item that opens the XML editor. `empty` is the template for a new configuration. */
 export const wholeDocument = (place, name, xml, empty, title) => [
-  'Edit the document',
+  'Edit XML',
   'text',
   () =>
     edit({
       title,
       label: 'Document',
-      hint: 'As S3 has it. The server checks it before it takes it.',
+      hint: 'Use the S3 XML format. The server validates the document when you save.',
       text: xml ? pretty(xml.documentElement) : empty,
       send: text => write(place, name, text),
     }),

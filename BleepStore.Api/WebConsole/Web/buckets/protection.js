@@ -1,4 +1,4 @@
-// What keeps the files of a bucket safe: versions, encryption, locks.
+// Bucket versioning, encryption and Object Lock settings.
 import { ask, confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { field, input, select } from '../lib/forms.js';
@@ -10,7 +10,7 @@ import { read, write } from './place.js';
 
 const on = () => badge('On', 'good');
 const state = async (place, name) => (await read(place, name))?.xml;
-/** Starts or pauses versions: 'Enabled' or 'Suspended'. */
+/** Sets the versioning status to 'Enabled' or 'Suspended'. */
 export const setVersions = (place, status) => write(place, 'versioning', element('VersioningConfiguration', [element('Status', status)]));
 
 export const versions = place =>
@@ -22,17 +22,17 @@ export const versions = place =>
     if (status === 'Enabled') {
       return {
         badge: on(),
-        text: `A file that is changed or deleted can be brought back.${hasLock ? ' It stays on, because files can be locked here.' : ''}`,
+        text: `Overwritten and deleted files can be restored.${hasLock ? ' Object Lock requires versioning to stay on.' : ''}`,
         actions: [
           may &&
             !hasLock && [
-              'Pause',
+              'Suspend',
               () =>
                 confirm({
-                  title: 'Pause versions?',
+                  title: 'Suspend versioning?',
                   look: 'main',
-                  text: 'Versions from before stay. From now on a changed or deleted file is gone.',
-                  action: 'Pause',
+                  text: 'Existing versions are kept, but new uploads will not be versioned.',
+                  action: 'Suspend',
                   send: () => setVersions(place, 'Suspended'),
                 }),
             ],
@@ -40,11 +40,11 @@ export const versions = place =>
       };
     }
     return {
-      badge: badge(status ? 'Paused' : 'Off'),
+      badge: badge(status ? 'Suspended' : 'Off'),
       actions: [may && start],
       text: status
-        ? 'Versions from before are kept; a file that is changed or deleted now is gone.'
-        : 'A file that is changed or deleted is gone. With versions it can be brought back.',
+        ? 'Existing versions are kept, but new uploads are not versioned.'
+        : 'Turn on versioning to keep overwritten and deleted files.',
     };
   });
 
@@ -54,14 +54,14 @@ export const encryption = place =>
       kind = text(xml, 'SSEAlgorithm') ?? '',
       key = text(xml, 'KMSMasterKeyID');
     const change = () => {
-      const name = input({ value: key, placeholder: 'The default key' }),
-        named = field('Name of the key', name, 'One of encryption.kms.keys in the server’s configuration.');
+      const name = input({ value: key, placeholder: 'Default key' }),
+        named = field('KMS key ID', name, 'A key from encryption.kms.keys in the server’s configuration.');
       const how = choices(
         'Encryption',
         [
-          ['', 'As the server does by default', 'Clients can still ask for encryption with each file.'],
-          ['AES256', 'With the store’s own key', 'SSE-S3. Nobody has to do anything for it.'],
-          ['aws:kms', 'With a named key', 'SSE-KMS. Keys stand in the server’s configuration.'],
+          ['', 'Server default', 'Clients can still request encryption for each upload.'],
+          ['AES256', 'Server-managed key (SSE-S3)', 'No setup is required.'],
+          ['aws:kms', 'Named key (SSE-KMS)', 'Keys are defined in the server’s configuration.'],
         ],
         kind,
         value => {
@@ -71,7 +71,7 @@ export const encryption = place =>
       named.hidden = kind !== 'aws:kms';
       return ask(
         {
-          title: 'Encryption of new files',
+          title: 'Default encryption',
           action: 'Save',
           send: () => {
             const algorithm = how.read(),
@@ -91,26 +91,26 @@ export const encryption = place =>
       actions: [place.may('PutBucketEncryption') && ['Change', change]],
       text:
         kind === 'AES256'
-          ? 'New files are encrypted with the store’s own key.'
+          ? 'New files are encrypted with a server-managed key.'
           : kind
-            ? `New files are encrypted with the key ${key ?? 'that is the default'}.`
-            : 'New files are encrypted only when a client asks for it.',
+            ? `New files are encrypted with ${key ? `the KMS key ${key}` : 'the default KMS key'}.`
+            : 'New files are encrypted only if the client requests it.',
     };
   });
 
-const modes = { GOVERNANCE: 'who has the right may delete them earlier', COMPLIANCE: 'nobody can delete them earlier, not even an administrator' };
+const modes = { GOVERNANCE: 'deleting them earlier requires the bypass permission', COMPLIANCE: 'even administrators cannot delete them earlier' };
 
 export const lock = (place, changed) =>
-  line('Object lock', place.signal, async () => {
+  line('Object Lock', place.signal, async () => {
     const xml = await state(place, 'object-lock'),
       may = place.may('PutBucketObjectLockConfiguration') || place.may('PutObjectLockConfiguration');
     if (!xml) {
       const enable = async () => {
         const isDone = await confirm({
-          title: 'Allow locks in this bucket?',
+          title: 'Enable Object Lock?',
           look: 'main',
-          action: 'Allow locks',
-          text: 'Files can then be protected from deletion until a day. Versions go on for good with it, and neither can be taken back.',
+          action: 'Enable Object Lock',
+          text: 'Object Lock protects versions from deletion for a retention period. This also enables versioning. Neither can be disabled later.',
           send: async () => {
             if (text(await state(place, 'versioning'), 'Status') !== 'Enabled') await setVersions(place, 'Enabled');
             return write(place, 'object-lock', element('ObjectLockConfiguration', [element('ObjectLockEnabled', 'Enabled')]));
@@ -119,7 +119,7 @@ export const lock = (place, changed) =>
         if (isDone) changed();
         return isDone;
       };
-      return { badge: badge('Off'), text: 'Files can be protected from deletion until a day, once this is on.', actions: [may && ['Allow locks', enable]] };
+      return { badge: badge('Off'), text: 'Object Lock protects versions from deletion for a retention period.', actions: [may && ['Turn on', enable]] };
     }
 
     const mode = text(xml, 'Mode'),
@@ -135,13 +135,13 @@ export const lock = (place, changed) =>
           ],
           years ? 'Years' : 'Days',
         );
-      const until = h('div', { class: 'pair' }, field('For how long', length), field('Unit', unit));
+      const until = h('div', { class: 'pair' }, field('Retention period', length), field('Unit', unit));
       const how = choices(
-        'Protection of new files',
+        'Default retention',
         [
-          ['', 'None by itself', 'Each file can still be protected on its own.'],
-          ['GOVERNANCE', 'Governance', 'Who has the right may delete them earlier.'],
-          ['COMPLIANCE', 'Compliance', 'Nobody can delete them earlier, not even an administrator.'],
+          ['', 'None', 'You can still set retention on individual files.'],
+          ['GOVERNANCE', 'Governance', 'Users with the bypass permission can delete files early.'],
+          ['COMPLIANCE', 'Compliance', 'Files cannot be deleted early, even by an administrator.'],
         ],
         mode ?? '',
         value => {
@@ -151,7 +151,7 @@ export const lock = (place, changed) =>
       until.hidden = length.disabled = !mode;
       return ask(
         {
-          title: 'Protection of new files',
+          title: 'Default retention',
           action: 'Save',
           send: () => {
             const retention = how.read() && element('Rule', [element('DefaultRetention', [element('Mode', how.read()), element(unit.value, length.value)])]);
@@ -167,6 +167,6 @@ export const lock = (place, changed) =>
       actions: [may && ['Change', change]],
       text: mode
         ? `New files are protected for ${time}; ${modes[mode]}.`
-        : 'Each file can be protected from deletion until a day. New files are not by themselves.',
+        : 'No default retention. You can set retention on individual files.',
     };
   });

@@ -1,4 +1,4 @@
-// What is written down about a bucket: its tags, who used it, and who is told.
+// Bucket tag, access logging and notification settings.
 import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { check, field, input, select } from '../lib/forms.js';
@@ -15,9 +15,9 @@ export const tags = place =>
       const lines = pairs(found.length ? found : [['', '']], ['Name', 'Value']);
       return ask(
         {
-          title: 'Tags of the bucket',
+          title: 'Bucket tags',
           action: 'Save',
-          text: 'Names for your own order, such as project or owner. They have letters, digits, spaces and + - = . _ : / @.',
+          text: 'Use tags to organize buckets, for example by project or owner. Tags can contain letters, digits, spaces and + - = . _ : / @.',
           send: () => {
             const set = lines.read();
             return write(
@@ -56,7 +56,7 @@ export const accessLog = place =>
       prefix = text(xml, 'TargetPrefix') ?? '',
       may = place.may('PutBucketLogging');
 
-    // No form has a field for these; they stay as they are.
+    // Preserve the elements that the form does not edit.
     const kept = ['TargetGrants', 'TargetObjectKeyFormat'].flatMap(name => all(xml, name)).map(node => pretty(node));
     const set = (bucket, start) =>
       write(
@@ -73,19 +73,19 @@ export const accessLog = place =>
         ),
         start = input({ value: prefix || `logs/${place.bucket}/` });
       return ask(
-        { title: 'Access log', action: 'Save', text: 'Every request to this bucket becomes a line of a file.', send: () => set(bucket.value, start.value) },
-        field('Bucket for the files', bucket, 'Another one is best: the log of a bucket that holds it grows by itself.'),
-        field('Their names begin with', start),
+        { title: 'Access log', action: 'Save', text: 'Requests to this bucket are recorded in log files.', send: () => set(bucket.value, start.value) },
+        field('Target bucket', bucket, 'Use a separate bucket so that log traffic does not generate more logs.'),
+        field('Log file prefix', start),
       );
     };
     return target
       ? {
           badge: badge('On', 'good'),
-          text: `Every request is written down in ${target}/${prefix}.`,
+          text: `Requests are logged to ${target}/${prefix}.`,
           actions: [may && ['Change', change]],
           others: may ? [['Turn off', 'close', () => set()]] : [],
         }
-      : { badge: badge('Off'), text: 'Nobody writes down who reads and changes files.', actions: [may && ['Turn on', change]] };
+      : { badge: badge('Off'), text: 'Access logging is disabled.', actions: [may && ['Turn on', change]] };
   });
 
 const kinds = [
@@ -96,8 +96,8 @@ const kinds = [
 const happenings = [
   ['s3:ObjectCreated:*', 'A file is uploaded or changed'],
   ['s3:ObjectRemoved:*', 'A file is deleted'],
-  ['s3:ObjectTagging:*', 'Tags of a file change'],
-  ['s3:LifecycleExpiration:*', 'A rule deletes a file'],
+  ['s3:ObjectTagging:*', 'A file’s tags change'],
+  ['s3:LifecycleExpiration:*', 'A lifecycle rule deletes a file'],
 ];
 const words = event => happenings.find(([name]) => name === event)?.[1] ?? event;
 
@@ -150,36 +150,36 @@ export const notifications = place =>
       ]);
       return ask(
         {
-          title: old ? 'Change the notification' : 'New notification',
+          title: old ? 'Edit notification' : 'New notification',
           action: 'Save',
           send: () => {
             const kind = kinds.find(([, , service]) => to.value.split(':')[2] === service),
               events = boxes.filter(([, box]) => box.checked).map(([name]) => name);
-            if (!kind) throw new Error('Write the ARN of a queue (arn:aws:sqs:…), a topic (arn:aws:sns:…) or a function (arn:aws:lambda:…).');
-            if (!events.length) throw new Error('Tick what there is to tell.');
+            if (!kind) throw new Error('Enter the ARN of a queue (arn:aws:sqs:…), a topic (arn:aws:sns:…) or a function (arn:aws:lambda:…).');
+            if (!events.length) throw new Error('Select at least one event type.');
             const made = { tag: kind[0], arn: kind[1], id: old?.id, to: to.value.trim(), events, prefix: prefix.value, suffix: suffix.value };
             return save(old ? targets.map(t => (t === old ? made : t)) : [...targets, made]);
           },
         },
-        field('Who is told', to, 'The ARN of a queue, a topic or a function.'),
+        field('Destination', to, 'A queue, topic or function ARN that ends with a name from queue.targets.'),
         h(
           'fieldset',
           {},
-          h('legend', {}, 'When'),
+          h('legend', {}, 'Event types'),
           boxes.map(([, box, label]) => check(label, box)),
         ),
-        h('div', { class: 'pair' }, field('Names that begin with', prefix), field('Names that end with', suffix)),
+        h('div', { class: 'pair' }, field('Key prefix', prefix), field('Key suffix', suffix)),
       );
     };
     return {
-      text: targets.length ? 'This release keeps these settings and does not send notifications yet.' : 'Nobody is told when files change.',
+      text: targets.length ? 'Events are published to these destinations.' : 'No notifications are configured.',
       more:
         targets.length > 0 &&
         entries(
           targets.map(t => ({
             title: t.to,
             text:
-              t.events.map(words).join(', ') + (t.prefix ? `; names that begin with ${t.prefix}` : '') + (t.suffix ? `; names that end with ${t.suffix}` : ''),
+              t.events.map(words).join(', ') + (t.prefix ? `; prefix ${t.prefix}` : '') + (t.suffix ? `; suffix ${t.suffix}` : ''),
             actions: may
               ? [
                   ['Change', 'edit', () => change(t)],

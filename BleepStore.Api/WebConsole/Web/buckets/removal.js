@@ -1,4 +1,4 @@
-// Emptying and deleting a bucket: every version, every mark of a deletion and every open upload, in the background, with a way to stop.
+// Empties or deletes a bucket in a cancelable background task.
 import { confirm } from '../lib/dialogs.js';
 import { h } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
@@ -11,7 +11,7 @@ import { all, decoded, text } from '../lib/xml.js';
 import { line } from '../panels/panels.js';
 import { read } from './place.js';
 
-/** Removes everything that is in a bucket. What the server refuses goes to the faults of the task. */
+/** Deletes all versions, delete markers and incomplete uploads. Failures are added to `task.faults`. */
 async function empty({ s3, bucket, objects }, task, bypass) {
   let done = 0,
     pending = Promise.resolve([]);
@@ -24,12 +24,12 @@ async function empty({ s3, bucket, objects }, task, bypass) {
     task.say(`${number(done)} removed`);
   };
   for (let token; ;) {
-    // The next page is read while the one before it is removed.
+    // Fetch the next page while the previous one is being deleted.
     const page = await s3.listVersions(bucket, '', { token, delimiter: '', signal: task.signal });
     await settle();
     done += page.rows.length;
     pending = page.rows.length ? s3.remove(bucket, page.rows, { bypass, signal: task.signal }) : Promise.resolve([]);
-    pending.catch(() => {}); // It is waited for above; until then nobody else has to look at it.
+    pending.catch(() => {}); // Avoid an unhandled rejection before settle() awaits it.
     token = page.next;
     if (!token) break;
   }
@@ -52,13 +52,13 @@ async function askRemoval(place, deletes, changed) {
   const { s3, bucket, objects, bytes: size } = place,
     hasLock = !!(await read(place, 'object-lock').catch(() => undefined));
   const bypass = h('input', {}),
-    amount = objects ? `${count(objects, 'file')} with ${bytes(size)}` : 'All files';
+    amount = objects ? `${count(objects, 'file')} (${bytes(size)})` : 'All files';
   const start = () => {
     const task = run(deletes ? `Delete ${bucket}` : `Empty ${bucket}`, 'trash', async task => {
       const done = await empty(place, task, bypass.checked);
-      if (task.faults.length) return `${count(done, 'entry', 'entries')} removed, ${number(task.faults.length)} could not be`;
+      if (task.faults.length) return `${count(done, 'entry', 'entries')} removed, ${number(task.faults.length)} failed`;
       if (deletes) await s3.send('DELETE', { bucket });
-      return deletes ? 'Deleted' : `Empty: ${count(done, 'entry', 'entries')} removed`;
+      return deletes ? 'Deleted' : `Emptied: ${count(done, 'entry', 'entries')} removed`;
     });
     task.finished.then(() => changed(task.state === 'done'));
     return true;
@@ -69,10 +69,10 @@ async function askRemoval(place, deletes, changed) {
       title: deletes ? `Delete ${bucket}?` : `Empty ${bucket}?`,
       action: deletes ? 'Delete the bucket' : 'Empty the bucket',
       send: start,
-      text: `${amount}, all earlier versions and all unfinished uploads are removed for good. Nobody can bring them back.`,
+      text: `${amount}, all previous versions and all incomplete uploads will be permanently deleted. This cannot be undone.`,
     },
     hasLock &&
-      check('Also files that are protected in governance mode', bypass, 'Needs the right for it. Those in compliance mode stay, and with them the bucket.'),
+      check('Bypass governance retention', bypass, 'Requires the bypass permission. Files under compliance retention cannot be deleted.'),
   );
 }
 
@@ -80,10 +80,10 @@ export const contents = (place, changed) =>
   line('Contents', place.signal, () => ({
     text:
       place.objects === undefined
-        ? 'Your key may not see how much is in here.'
+        ? 'You do not have permission to view this bucket’s usage.'
         : place.objects || place.bytes
-          ? `${count(place.objects, 'file')}, ${bytes(place.bytes)} in all.`
-          : 'Nothing yet.',
+          ? `${count(place.objects, 'file')}, ${bytes(place.bytes)} in total.`
+          : 'This bucket is empty.',
     actions: [
       place.may('ListObjectVersions') &&
         place.may('DeleteObject') && [
@@ -97,7 +97,7 @@ export const contents = (place, changed) =>
 
 export const removal = place =>
   line('Delete this bucket', place.signal, () => ({
-    text: 'With everything in it.',
+    text: 'Permanently deletes the bucket and its contents.',
     actions: [
       [
         'Delete',

@@ -1,8 +1,8 @@
-// Windows over the page. The browser keeps the focus in them and gives it back.
+// Modal dialogs. The browser traps and restores focus.
 import { h, tool } from './dom.js';
 import { field, form, input } from './forms.js';
 
-/** Opens a window; look: '' in the middle or 'sheet' at the edge; tools stand beside its title. Returns a function that closes it. */
+/** Opens a dialog and returns a function that closes it. `look` is '' (centered) or 'sheet' (side panel). `tools` go in the header. */
 export function open({ title, look = '', closed, tools }, ...children) {
   const heading = h('h2', { id: 'dialog-title', tabindex: '-1' }, title);
   const dialog = h('dialog', {
@@ -16,9 +16,7 @@ export function open({ title, look = '', closed, tools }, ...children) {
   return () => dialog.close();
 }
 
-/**
- * Opens a form; `send` does the work and may refuse, which is shown there. Resolves to what it returned, or to undefined when somebody closed the window.
- */
+/** Opens a form dialog that displays errors thrown by `send`. Resolves to the result of `send`, or undefined if dismissed. */
 export function ask({ title, text, action, look, send = () => true }, ...children) {
   return new Promise(resolve => {
     let answer;
@@ -27,16 +25,16 @@ export function ask({ title, text, action, look, send = () => true }, ...childre
   });
 }
 
-/** Asks for one text. */
+/** Prompts for a single text value. */
 export function askText({ label, hint, value = '', send, ...options }, attributes = {}) {
   const control = input({ required: true, autofocus: true, value, ...attributes });
   return ask({ ...options, send: async () => await send?.(control.value) ?? control.value }, field(label, control, hint));
 }
 
-/** Asks before something that cannot be taken back; with `typed`, that word has to be written first. */
+/** Confirms an irreversible action. If `typed` is set, the user must type that text. */
 export function confirm({ typed, ...options }, ...children) {
   if (!typed) return ask({ look: 'danger', ...options }, ...children);
   const control = input({ required: true, autofocus: true });
-  control.addEventListener('input', () => control.setCustomValidity(control.value === typed ? '' : `Write ${typed}`));
-  return ask({ look: 'danger', ...options }, ...children, field(`Write ${typed} to go on`, control));
+  control.addEventListener('input', () => control.setCustomValidity(control.value === typed ? '' : `Type ${typed}`));
+  return ask({ look: 'danger', ...options }, ...children, field(`Type ${typed} to confirm`, control));
 }

@@ -1,8 +1,8 @@
-// Elements are made here and nowhere else. What stands in them is text: no function of the console takes markup.
+// DOM construction. To prevent XSS, content is always inserted as text and never parsed as HTML.
 const SVG = 'http://www.w3.org/2000/svg';
 const PROPERTIES = new Set(['value', 'checked', 'disabled', 'hidden', 'selected', 'indeterminate', 'tabIndex', 'textContent', 'open']);
 
-/** An element: functions are listeners, false and undefined are left out, children are elements or texts. */
+/** Creates an element. Function attributes become event listeners, and false or undefined attributes are omitted. */
 export function h(tag, attributes = {}, ...children) {
   const made = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
@@ -14,13 +14,13 @@ export function h(tag, attributes = {}, ...children) {
   return made;
 }
 
-/** Children without what is absent. */
+/** Flattens children and removes undefined, null and false. */
 export const content = children => children.flat(Infinity).filter(c => c !== undefined && c !== null && c !== false);
 
-/** Puts other children into an element. */
+/** Replaces an element's children. */
 export const fill = (parent, ...children) => { parent.replaceChildren(...content(children)); return parent; };
 
-/** A picture of icons.svg. */
+/** Creates an icon from icons.svg. */
 export function icon(name) {
   const svg = document.createElementNS(SVG, 'svg'), use = document.createElementNS(SVG, 'use');
   use.setAttribute('href', `icons.svg#${name}`);
@@ -30,20 +30,20 @@ export function icon(name) {
   return svg;
 }
 
-/** A button with a word; look: 'main', 'danger' or nothing. */
+/** Creates a text button. `look` is 'main', 'danger' or empty. */
 export const button = (label, onclick, { icon: picture, look = '', ...attributes } = {}) =>
   h('button', { type: 'button', class: `button ${look}`, onclick, ...attributes }, picture && icon(picture), h('span', {}, label));
 
-/** A button with a picture alone, whose words are for screen readers and for who waits above it. */
+/** Creates an icon button. The label is its tooltip and accessible name. */
 export const tool = (label, picture, onclick, attributes = {}) =>
   h('button', { type: 'button', class: 'tool', title: label, 'aria-label': label, onclick, ...attributes }, icon(picture));
 
-/** Loads a page's own style sheet, once. */
+/** Loads a style sheet unless it is already loaded. */
 export function style(path) {
   if (![...document.styleSheets].some(s => s.href?.endsWith(path))) document.head.append(h('link', { rel: 'stylesheet', href: path }));
 }
 
-/** A menu below a button: items are [label, icon, action, look]; it closes by itself. */
+/** Opens a dropdown menu at a button. Each item is [label, icon, action, look]. */
 export function menu(anchor, items) {
   const close = () => { list.remove(); anchor.setAttribute('aria-expanded', 'false'); };
   const list = h('div', {

@@ -1,4 +1,4 @@
-// Downloads go to the browser itself, which writes them to disk as they come. They start in a frame of their own, so that the page stays where it is.
+// Starts browser downloads in a hidden iframe, so that they stream to disk without leaving the page.
 import { h } from './dom.js';
 
 function frame() {
@@ -8,10 +8,10 @@ function frame() {
   return made;
 }
 
-/** Starts the download of a link whose answer is an attachment. */
+/** Downloads a URL that responds with an attachment. */
 export const download = url => { frame().src = url; };
 
-/** Starts the download of what a form is answered with. */
+/** Posts a form and downloads the response. */
 export function downloadOf(url, fields) {
   const form = h('form', { method: 'post', action: url, target: frame().name, hidden: true }, Object.entries(fields).map(([name, value]) => h('textarea', { name, value })));
   document.body.append(form);

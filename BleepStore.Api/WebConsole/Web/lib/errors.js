@@ -1,32 +1,32 @@
-// Refusals in words that say what to do.
+// User-facing messages for API error codes.
 const words = {
-  AccessDenied: 'Your key may not do that. Ask whoever gave it to you for the right.',
+  AccessDenied: 'Access denied. Ask your administrator for permission.',
   AccountProblem: 'This account is disabled.',
   BucketAlreadyExists: 'That name is taken. Choose another one.',
-  BucketAlreadyOwnedByYou: 'You already have a bucket of that name.',
-  BucketNotEmpty: 'The bucket still holds objects or versions. Empty it first.',
-  EntityTooLarge: 'That is larger than this server takes.',
+  BucketAlreadyOwnedByYou: 'You already own a bucket with that name.',
+  BucketNotEmpty: 'The bucket still contains objects or versions. Empty it first.',
+  EntityTooLarge: 'The upload exceeds the server’s size limit.',
   InsufficientStorage: 'The server’s disk is full. Free some space, then try again.',
-  InvalidAccessKeyId: 'There is no such access key. Check it for missing characters.',
-  InvalidBucketName: 'Use 3 to 63 lower-case letters, digits and hyphens, such as holiday-photos.',
-  InvalidClientTokenId: 'There is no such access key. Check it for missing characters.',
-  InvalidTag: 'A tag is too long or holds a character that tags may not have.',
+  InvalidAccessKeyId: 'Unknown access key. Check it for typos.',
+  InvalidBucketName: 'Use 3 to 63 lowercase letters, digits and hyphens, such as holiday-photos.',
+  InvalidClientTokenId: 'Unknown access key. Check it for typos.',
+  InvalidTag: 'A tag is too long or contains an invalid character.',
   KeyTooLongError: 'That name is too long.',
-  MetadataTooLarge: 'All metadata together may have 2 KB.',
-  NoSuchBucket: 'There is no such bucket. Somebody may have deleted it.',
-  NoSuchKey: 'It is no longer there. Somebody may have deleted or moved it.',
-  NoSuchVersion: 'That version is no longer there.',
-  NotFound: 'It is no longer there. Somebody may have deleted or moved it.',
-  RequestTimeTooSkewed: 'The clocks of this computer and the server differ by more than 15 minutes. Set them right.',
-  SignatureDoesNotMatch: 'The secret key is not the one of this access key.',
-  SlowDown: 'The server has much to do. Try again in a moment.',
-  ServiceUnavailable: 'The server has much to do or is restarting. Try again in a moment.',
-  Unreachable: 'The server does not answer. Check whether it runs and whether you are connected.',
+  MetadataTooLarge: 'Metadata must not exceed 2 KB in total.',
+  NoSuchBucket: 'Bucket not found. It may have been deleted.',
+  NoSuchKey: 'File not found. It may have been deleted or moved.',
+  NoSuchVersion: 'That version no longer exists.',
+  NotFound: 'Item not found. It may have been deleted or moved.',
+  RequestTimeTooSkewed: 'This computer’s clock differs from the server’s by more than 15 minutes. Synchronize the clocks.',
+  SignatureDoesNotMatch: 'The secret key is incorrect.',
+  SlowDown: 'The server is busy. Try again in a moment.',
+  ServiceUnavailable: 'The server is temporarily unavailable. Try again in a moment.',
+  Unreachable: 'Cannot reach the server. Check your connection and that the server is running.',
 };
 
 const byStatus = { 0: 'Unreachable', 403: 'AccessDenied', 404: 'NotFound', 503: 'ServiceUnavailable', 507: 'InsufficientStorage' };
 
-/** What went wrong, for a person. */
+/** Returns a user-facing message for an error. */
 export function explain(error) {
   const known = words[error.code] ?? (error.status === undefined || error.message && error.code ? undefined : words[byStatus[error.status]]);
   return known ?? error.message ?? String(error);

@@ -1,4 +1,4 @@
-// Sizes, dates and counts as the reader is used to.
+// Formats sizes, dates and counts for the user's locale.
 const languages = navigator.languages;
 const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
 const dates = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeStyle: 'short' });
@@ -7,7 +7,7 @@ const numbers = new Intl.NumberFormat(languages);
 
 export const number = n => numbers.format(n);
 
-/** A size in steps of 1024, as file managers show it. */
+/** Formats a byte count in powers of 1024. */
 export function bytes(n) {
   let unit = 0;
   for (; n >= 1023.5 && unit < units.length - 1; unit++) n /= 1024;

@@ -1,17 +1,17 @@
-// Fields with their labels and hints, and forms that say what is wrong beside them.
+// Form controls with labels, hints and inline errors.
 import { button, h } from './dom.js';
 import { explain, isAbort } from './errors.js';
 
 let last = 0;
 
-/** A labelled field around an input, select or textarea; its value is read from the control itself. */
+/** Wraps an input, select or textarea with a label and an optional hint. */
 export function field(label, control, hint) {
   control.id ||= `field-${++last}`;
   if (hint) control.setAttribute('aria-describedby', `${control.id}-hint`);
   return h('div', { class: 'field' }, h('label', { for: control.id }, label), control, hint && h('p', { class: 'hint', id: `${control.id}-hint` }, hint));
 }
 
-/** A box to tick, with its words beside it. */
+/** Creates a labeled checkbox. */
 export function check(label, control, hint) {
   control.type = 'checkbox';
   control.id ||= `field-${++last}`;
@@ -25,7 +25,7 @@ export const input = attributes => h('input', { autocomplete: 'off', spellcheck:
 export const select = (options, value, attributes = {}) =>
   h('select', attributes, options.map(([key, label]) => h('option', { value: key, selected: key === value }, label)));
 
-/** A form whose action may refuse: the reason then stands in it, and what was entered stays. */
+/** Creates a form. If `send` throws, the form shows the error and keeps the user's input. */
 export function form({ action, send, look = 'main', cancel }, ...children) {
   const fault = h('p', { class: 'fault', role: 'alert' }), submit = h('button', { class: `button ${look}` }, h('span', {}, action));
   return h('form', {

@@ -1,4 +1,4 @@
-// A table of any length: pages are asked for as they come near, and only the rows in view are elements. Arrow keys move, space selects, enter opens.
+// A virtualized table with keyboard navigation. It loads pages on demand and renders only the visible rows.
 import { button, fill, h, icon } from './dom.js';
 import { explain, isAbort } from './errors.js';
 
@@ -6,13 +6,13 @@ const ROW = 44, HEAD = 40, AHEAD = 10, MOST_PIXELS = 8_000_000;
 const idOf = item => `${item.key ?? item.name}\n${item.version ?? ''}`;
 
 /**
- * @param load      (token, signal) => { rows, next }: one page
- * @param columns   [{ title, look, sort }]; `sort` gives the value of an item by which the column sorts
- * @param row       (item, index, items) => cells, one for each column, with `look` for the row's class
- * @param name      item => what a screen reader calls the row
- * @param open      item => what enter and a double click do
- * @param actions   (items) => menu items of a row or the selection, shown by the context menu
- * @param changed   (grid) => called when rows or selection changed
+ * @param load      (token, signal) => { rows, next }; loads one page
+ * @param columns   [{ title, look, sort }]; `sort` returns an item's sort key
+ * @param row       (item, index, items) => { cells, look }; `look` is the row's CSS class
+ * @param name      item => the row's accessible name
+ * @param open      called with the item on Enter or double-click
+ * @param actions   (items, anchor); opens the context menu for the selection
+ * @param changed   called with the grid when the rows or selection change
  */
 export class Grid {
   items = []; selected = new Set(); next; isLoading = false; element;
@@ -40,7 +40,7 @@ export class Grid {
   #all;
   #order;
 
-  // Up, down, and back to the order of the server. All items have to be known for it.
+  // Cycles through ascending, descending and server order. Sorting loads all pages.
   #sort(column, header) {
     const isUp = this.#order?.column === column ? this.#order.isUp ? false : undefined : true;
     for (const cell of header.parentNode.children) cell.removeAttribute('aria-sort');
@@ -57,7 +57,7 @@ export class Grid {
     this.#draw();
   }
 
-  /** Reads the list anew; what was shown stays until the answer is there, and the place and what is selected after it. */
+  /** Reloads the list. The old rows stay visible while loading, and the position and selection are preserved. */
   async reload() {
     const turn = ++this.#load;
     this.isLoading = true;
@@ -119,7 +119,7 @@ export class Grid {
     } catch (e) { if (turn === this.#load) this.#fail(e); }
   }
 
-  // Browsers end at some millions of pixels: a longer list moves faster than its bar.
+  // Browsers limit element height to a few million pixels, so scale the scroll position for longer lists.
   #speed() {
     const view = this.element.clientHeight, full = this.items.length * ROW + HEAD;
     return full <= MOST_PIXELS ? 1 : (full - view) / (MOST_PIXELS - view);

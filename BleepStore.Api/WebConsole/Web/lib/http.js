@@ -1,20 +1,20 @@
-// One request of the page: with progress of what is sent, which fetch does not tell, and with headers in UTF-8.
+// HTTP requests with UTF-8 headers. Uses XMLHttpRequest because fetch does not report upload progress.
 import { text as textOf } from './xml.js';
 
 export class RequestError extends Error {
   constructor(status, code, message) {
-    super(message || code || `The server answered ${status}.`);
+    super(message || code || `The server returned HTTP ${status}.`);
     Object.assign(this, { name: 'RequestError', status, code });
   }
 }
 
-// Browsers take and give headers as Latin-1; the bytes are those of UTF-8.
+// Browsers treat header values as Latin-1, so convert to and from UTF-8 bytes.
 const toHeader = value => Array.from(new TextEncoder().encode(String(value)), b => String.fromCharCode(b)).join('');
 function fromHeader(value) {
   try { return new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.from(value, c => c.charCodeAt(0))); } catch { return value; }
 }
 
-// S3 gives metadata that is not ASCII as encoded words (RFC 2047).
+// S3 returns non-ASCII metadata as RFC 2047 encoded words.
 const WORD = /=\?utf-8\?([qb])\?([^?]*)\?=(?:\s+(?==\?))?/gi;
 const plain = value => value.replace(WORD, (_, how, text) => {
   const bytes = /b/i.test(how) ? atob(text) : text.replaceAll('_', ' ').replace(/=([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
@@ -27,7 +27,10 @@ const headersOf = xhr => Object.fromEntries(xhr.getAllResponseHeaders().trim().s
   return [name, name.startsWith('x-amz-meta-') ? plain(value) : value];
 }));
 
-/** Resolves to the answer: xml or json where it is such, else text, or text in any case. Refusals and lost connections are a RequestError, an abort is an AbortError. */
+/**
+ * Sends a request and parses an XML or JSON response. `asText` disables XML parsing of a successful response.
+ * Rejects with a RequestError for HTTP and network errors, or an AbortError if canceled.
+ */
 export function request({ method, url, headers, body, progress, signal, asText }) {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
@@ -38,7 +41,7 @@ export function request({ method, url, headers, body, progress, signal, asText }
     xhr.open(method, url);
     for (const [name, value] of Object.entries(headers)) xhr.setRequestHeader(name, toHeader(value));
     xhr.onreadystatechange = () => {
-      // Of a body that is not there the parser would make a page of its own.
+      // Parsing an empty body would produce a parser error document.
       const hasXml = method !== 'HEAD' && xhr.status !== 204 && /xml/.test(xhr.getResponseHeader('Content-Type'));
       if (xhr.readyState === 2 && hasXml && !(asText && xhr.status < 300)) xhr.responseType = 'document';
     };
@@ -52,7 +55,7 @@ export function request({ method, url, headers, body, progress, signal, asText }
         reject(new RequestError(xhr.status, textOf(xml, 'Code') ?? json?.code, textOf(xml, 'Message') ?? json?.message));
       }
     };
-    xhr.onerror = () => reject(new RequestError(0, 'Unreachable', `${new URL(url).origin} does not answer.`));
+    xhr.onerror = () => reject(new RequestError(0, 'Unreachable', `Cannot reach ${new URL(url).origin}.`));
     xhr.onabort = () => reject(new DOMException('Cancelled', 'AbortError'));
     signal?.addEventListener('abort', stop);
     xhr.send(body ?? null);
@@ -63,10 +66,10 @@ function parsed(text) {
   try { return JSON.parse(text); } catch { return undefined; }
 }
 
-/** True for a failure that may be gone the next time: a lost connection, a busy server. */
+/** Returns true for transient errors, such as a lost connection or a busy server. */
 export const isPassing = e => e instanceof RequestError && (e.status === 0 || e.status === 408 || e.status === 429 || e.status >= 500 && e.status !== 501 && e.status !== 507);
 
-/** Tries again what failed in passing, a little later each time; `waits` is called before each wait. */
+/** Retries transient errors with exponential backoff. Calls `waits` before each delay. */
 export async function retried(send, { signal, tries = 6, waits } = {}) {
   for (let count = 1; ; count++) {
     try { return await send(); } catch (e) {

@@ -1,4 +1,4 @@
-// Short messages at the edge of the page, read out by screen readers; one with an action stays long enough to use it.
+// Toast notifications, announced to screen readers. Errors and toasts with an action stay visible longer.
 import { button, h, icon, tool } from './dom.js';
 import { explain, isAbort } from './errors.js';
 
@@ -15,23 +15,23 @@ function show(parent, look, text, action) {
   while (parent.childElementCount > 2) parent.firstElementChild.remove();
   parent.append(note);
 
-  // Shown anew, it lies above a dialog that was opened after it.
+  // Reopen the popover to raise it above any newer dialog.
   if (place.matches(':popover-open')) place.hidePopover();
   place.showPopover();
 }
 
-/** Says that something is done; the action, such as ['Undo', undo], is optional. */
+/** Shows a success message with an optional action, such as ['Undo', undo]. */
 export const say = (text, action) => show(polite, 'good', text, action);
 
-/** Says why something was not done. What somebody cancelled needs no words. */
+/** Shows an error, unless the user canceled the operation. */
 export const fail = error => { if (!isAbort(error)) show(urgent, 'bad', typeof error === 'string' ? error : explain(error)); };
 
-/** Copies the text of a field; browsers allow it on plain http only by way of a selection. */
+/** Copies a field's value. Falls back to execCommand because the Clipboard API is unavailable on plain HTTP. */
 export async function copyText(control, done) {
   control.select();
   try { await navigator.clipboard.writeText(control.value); } catch { document.execCommand('copy'); }
   say(done);
 }
 
-/** Runs an action and says what went wrong. */
+/** Wraps an action so that its errors are shown as toasts. */
 export const attempt = act => async (...values) => { try { return await act(...values); } catch (e) { fail(e); return undefined; } };

@@ -1,13 +1,13 @@
-// Pages by the address's hash: #/buckets/photos/objects/2024/ belongs to the route buckets/:bucket/objects/*prefix.
+// Hash-based routing. For example, #/buckets/photos/objects/2024/ matches buckets/:bucket/objects/*prefix.
 const parts = hash => hash.replace(/^#?\/?/, '').split('/').map(part => { try { return decodeURIComponent(part); } catch { return part; } });
 
-/** The address of a page; a value for a star keeps its slashes. */
+/** Builds the URL for a route. Slashes in a wildcard parameter are not encoded. */
 export function href(route, values = {}) {
   return '#/' + route.split('/').map(part => part[0] === ':' ? encodeURIComponent(values[part.slice(1)])
     : part[0] === '*' ? (values[part.slice(1)] ?? '').split('/').map(encodeURIComponent).join('/') : part).join('/');
 }
 
-/** The values of a route in an address; undefined when it is another one's. */
+/** Returns the route's parameters, or undefined if the hash does not match. */
 export function match(route, hash) {
   const wanted = route.split('/'), given = parts(hash), values = {};
   for (const [i, part] of wanted.entries()) {
@@ -18,7 +18,7 @@ export function match(route, hash) {
   return given.length === wanted.length ? values : undefined;
 }
 
-/** Shows the page of each address; what the page before still waits for is cancelled by its signal, and its windows close. */
+/** Starts routing. Each navigation aborts the previous page's requests and closes its dialogs. */
 export function start(pages, show) {
   let current = new AbortController();
   const go = () => {

@@ -1,4 +1,4 @@
-// What the console asks of S3 about buckets and objects.
+// The console's S3 client.
 import { request, retried } from './http.js';
 import { home } from './session.js';
 import { base64, encode, presigned, sha256, signed } from './sign.js';
@@ -15,7 +15,7 @@ export class S3 {
   get endpoint() { return this.#endpoint; }
   get region() { return this.#region; }
 
-  /** One signed request about the service, a bucket or an object. A body that is a text is checked by the server as a document. */
+  /** Sends a signed request. String bodies include a SHA-256 checksum. */
   async send(method, { bucket, key, query, headers = {}, body, progress, signal, asText } = {}) {
     const keys = await this.#session.keys();
     const proofs = typeof body === 'string' ? { 'x-amz-checksum-sha256': base64(sha256(body)) } : {};
@@ -23,7 +23,7 @@ export class S3 {
     return request({ method, url, headers: all, body, progress, signal, asText });
   }
 
-  /** A request that reads, tried again when it fails in passing. */
+  /** Sends a GET request, retrying transient errors. */
   read(options) { return retried(() => this.send('GET', options), { tries: 3, signal: options.signal }); }
 
   async listBuckets(signal) {
@@ -36,10 +36,10 @@ export class S3 {
     }
   }
 
-  /** 'Enabled', 'Suspended', or '' where the bucket never had versions. */
+  /** Returns 'Enabled', 'Suspended', or '' if versioning was never enabled. */
   async versioning(bucket, signal) { return text((await this.read({ bucket, query: { versioning: '' }, signal })).xml, 'Status') ?? ''; }
 
-  /** One page below a prefix: folders first, then objects. With an empty delimiter, all that is below. */
+  /** Lists one page under a prefix, folders first. An empty delimiter lists recursively. */
   async list(bucket, prefix, { token, delimiter = '/', signal, max } = {}) {
     const query = { 'list-type': 2, delimiter: delimiter || undefined, prefix, 'encoding-type': 'url', 'continuation-token': token, 'max-keys': max };
     const { xml } = await this.read({ bucket, query, signal });
@@ -48,7 +48,7 @@ export class S3 {
     return { rows: [...folders, ...objects], next: text(xml, 'NextContinuationToken') };
   }
 
-  /** The same with every version and delete marker, newest first. */
+  /** Lists one page of versions and delete markers, newest first within each key. */
   async listVersions(bucket, prefix, { token, delimiter = '/', signal } = {}) {
     const query = { versions: '', delimiter: delimiter || undefined, prefix, 'encoding-type': 'url', 'key-marker': token?.key, 'version-id-marker': token?.version };
     const { xml } = await this.read({ bucket, query, signal });
@@ -62,7 +62,7 @@ export class S3 {
     return { rows: [...rows.filter(r => r.isFolder), ...rows.filter(r => !r.isFolder)], next: next === undefined ? undefined : { key: decoded(next), version: text(xml, 'NextVersionIdMarker') } };
   }
 
-  /** Everything below some entries of a listing, page by page. */
+  /** Yields the given files and the recursive contents of the given folders, one page at a time. */
   async* everything(bucket, entries, { versions = false, signal } = {}) {
     const single = entries.filter(e => !e.isFolder);
     if (single.length) yield single;
@@ -76,7 +76,7 @@ export class S3 {
     }
   }
 
-  /** Removes objects or versions. Resolves to those that the server refused, with its reasons; `markers` gets the delete markers that now hide objects. */
+  /** Deletes objects or versions and returns the per-key errors. New delete markers are appended to `markers`. */
   async remove(bucket, objects, { bypass, signal, markers } = {}) {
     const refused = [];
     for (let at = 0; at < objects.length; at += DELETED_AT_ONCE) {
@@ -114,13 +114,13 @@ export class S3 {
 
   abortUpload(bucket, key, uploadId) { return this.send('DELETE', { bucket, key, query: { uploadId } }); }
 
-  /** Uploads of that key that were begun and not ended, newest last. */
+  /** Lists a key's incomplete multipart uploads, oldest first. */
   async openUploads(bucket, key) {
     const { xml } = await this.read({ bucket, query: { uploads: '', prefix: key, 'encoding-type': 'url' } });
     return all(xml, 'Upload').filter(u => decoded(text(u, 'Key')) === key).map(u => ({ id: text(u, 'UploadId'), begun: text(u, 'Initiated') }));
   }
 
-  /** Parts of an upload by number. */
+  /** Returns an upload's parts, keyed by part number. */
   async parts(bucket, key, uploadId) {
     const parts = new Map();
     for (let marker; ;) {
@@ -131,7 +131,7 @@ export class S3 {
     }
   }
 
-  /** What the server says of an object or version: its headers, by lower-case name. */
+  /** Returns an object's response headers, keyed by lowercase name. */
   async head(bucket, key, version, signal) {
     return (await retried(() => this.send('HEAD', { bucket, key, query: { versionId: version }, signal }), { tries: 3, signal })).headers;
   }
@@ -159,17 +159,17 @@ export class S3 {
     return this.send('PUT', { bucket, key, query: { retention: '', versionId: version }, body, headers: bypass ? { 'x-amz-bypass-governance-retention': 'true' } : {} });
   }
 
-  /** A link that the page itself uses, for a quarter of an hour. Headers of the answer can be chosen: type, name of the file. */
+  /** Creates a 15-minute presigned URL for the console's own use. `type` and `name` override the content type and file name. */
   async link(bucket, key, { version, type, name } = {}) { return this.#link(await this.#session.keys(), bucket, key, { version, type, name, seconds: 900 }); }
 
-  /** A link for others. It ends with the keys that signed it, so that the key itself signs where it is at hand or the session is too short. */
+  /** Creates a share link. A presigned URL expires with its credentials, so this prefers the long-term key and prompts for it if needed. */
   async share(bucket, key, { version, seconds, name }) {
     const keys = await this.#session.keys(), outlasts = Date.parse(keys.until) - Date.now() < seconds * 1000;
-    const own = this.#session.hasOwnKey || outlasts ? await this.#session.ownKey('A link that lasts longer than this session is signed with your own key.') : keys;
+    const own = this.#session.hasOwnKey || outlasts ? await this.#session.ownKey('Your secret key is required to create a link that outlasts this session.') : keys;
     return this.#link(own, bucket, key, { version, name, seconds });
   }
 
-  /** Where a form with a list of keys is answered with their ZIP: the console's own server, which reads them with the rights of these keys. */
+  /** Creates a presigned URL for the ZIP download endpoint on the admin listener. */
   async archiveLink(bucket) {
     return presigned(await this.#session.keys(), { method: 'POST', endpoint: home, path: '/console/archive', query: { bucket }, seconds: 300 });
   }

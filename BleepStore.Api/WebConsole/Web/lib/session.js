@@ -1,22 +1,22 @@
-// Who is signed in. The key that somebody enters is traded for temporary ones, which a reload of the page finds again. The key itself stays in the page's
-// memory: it renews them, and signs what temporary keys may not do: changes of users and keys, the admin API, links that outlast the session.
+// The sign-in session. The user's access key is exchanged for temporary credentials, which survive a page reload. The long-term secret stays in memory
+// only. It renews the session and signs IAM requests, admin requests and long-lived share links.
 import { request } from './http.js';
 import { clock, signed } from './sign.js';
 import { text } from './xml.js';
 
-/** The console's own server: a proxy may have put it below a path, which signatures do not hold. */
+/** The admin listener's base URL. It may include a proxy's path prefix, which is not signed. */
 export const home = new URL('..', document.baseURI).href.slice(0, -1);
 
 const STORED = 'bleepstore.session', FORM = 'application/x-www-form-urlencoded', SOON = 60_000;
 
-/** One action of IAM or STS. */
+/** Calls an IAM or STS action. */
 export async function action(settings, keys, service, name, parameters = {}) {
   const body = new URLSearchParams({ Action: name, Version: service === 'sts' ? '2011-06-15' : '2010-05-08', ...parameters }).toString();
   const send = signed(keys, { method: 'POST', endpoint: settings.endpoint, body, service, headers: { 'content-type': FORM } });
   return (await request({ method: 'POST', ...send, body })).xml;
 }
 
-/** One request to the admin API, answered as JSON. */
+/** Calls the admin API and returns the parsed JSON. */
 export async function adminRequest(keys, method, path, { query, body, signal } = {}) {
   const text = body === undefined ? undefined : typeof body === 'string' ? body : JSON.stringify(body);
   const headers = text === undefined ? {} : { 'content-type': 'application/json' };
@@ -29,7 +29,7 @@ const works = async promise => { try { await promise; return true; } catch { ret
 export class Session extends EventTarget {
   #settings; #own; #keys; #renewing; #asking; #timer;
 
-  /** Asks the person for the secret again; set by the page. Resolves to it, or to nothing. */
+  /** Prompts for the secret key; set by app.js. Resolves to a falsy value if the user cancels. */
   askSecret = () => undefined;
 
   constructor(settings, keys, own) {
@@ -39,7 +39,7 @@ export class Session extends EventTarget {
     this.#take(keys);
   }
 
-  /** Signs in with a key; a refusal is thrown. */
+  /** Signs in with an access key. Throws if the credentials are rejected. */
   static async begin(settings, id, secret) {
     const own = { id, secret, region: settings.region };
     const keys = await newKeys(settings, own), who = await action(settings, keys, 'sts', 'GetCallerIdentity'), arn = text(who, 'Arn');
@@ -51,7 +51,7 @@ export class Session extends EventTarget {
     return new Session(settings, { ...keys, accessKey: id, arn, account: text(who, 'Account'), rights }, own);
   }
 
-  /** The session that a reload interrupted; undefined when there is none. */
+  /** Restores the session after a page reload. Returns undefined if there is no valid session. */
   static restore(settings) {
     const keys = JSON.parse(sessionStorage.getItem(STORED) ?? 'null');
     return keys && keys.endpoint === settings.endpoint && Date.parse(keys.until) > clock.now() ? new Session(settings, keys) : undefined;
@@ -61,22 +61,23 @@ export class Session extends EventTarget {
   get arn() { return this.#keys.arn; }
   get account() { return this.#keys.account; }
 
-  /** The user's name, or the access key of an account's root. */
+  /** The user name, or the access key for an account root. */
   get name() { return this.arn.endsWith(':root') ? this.accessKey : this.arn.split('/').pop(); }
 
-  /** Rights that decide about pages: 'server' for the admin API, 'identities' for users and keys. */
+  /** Checks a page requirement: 'server' for the admin API, or 'identities' for IAM. */
   has(right) { return !right || this.#keys.rights.includes(right); }
 
   /**
-   * What the key may do with a bucket and below a folder of it, or without a bucket: `may` takes the name of an S3 operation, such as 'PutObject'. For who may
-   * list the bucket also how much is in it: `objects` and `bytes`. For who may not list buckets, `buckets` are those that are open.
+   * Fetches the user's permissions for the service, a bucket or a prefix. `may` tests an S3 operation name, such as 'PutObject'.
+   * The result includes `objects` and `bytes` if the user can list the bucket.
+   * It includes the accessible `buckets` if the user cannot call ListBuckets.
    */
   async rights(signal, bucket, prefix = '') {
     const { operations, ...found } = await adminRequest(await this.keys(), 'GET', '/console/rights', { query: { bucket, key: bucket && `${prefix}any` }, signal });
     return { ...found, may: name => operations.includes(name) };
   }
 
-  /** The temporary keys; when they have ended, somebody is asked for the secret first, and whatever waits goes on. */
+  /** Returns the temporary credentials, renewing them first if they are about to expire. Renewal may prompt for the secret key. */
   async keys() {
     if (Date.parse(this.#keys.until) - clock.now() < SOON) {
       this.#renewing ??= this.#renew().finally(() => { this.#renewing = undefined; });
@@ -85,14 +86,14 @@ export class Session extends EventTarget {
     return this.#keys;
   }
 
-  /** The key itself, for what temporary ones may not do. After a reload the person is asked for the secret. */
+  /** Returns the long-term key, prompting for the secret if the page was reloaded. */
   async ownKey(reason) {
     this.#asking ??= this.#own ? undefined : this.#ask(reason).finally(() => { this.#asking = undefined; });
     await this.#asking;
     return this.#own;
   }
 
-  /** True while the page has the key itself. */
+  /** True if the long-term key is in memory. */
   get hasOwnKey() { return !!this.#own; }
 
   end() {
@@ -112,7 +113,7 @@ export class Session extends EventTarget {
 
   async #renew() {
     if (!this.#own) {
-      try { await this.ownKey('Your session has ended.'); } catch (e) { this.end(); location.reload(); throw e; }
+      try { await this.ownKey('Your session has expired.'); } catch (e) { this.end(); location.reload(); throw e; }
       return;
     }
     this.#take({ ...this.#keys, ...await newKeys(this.#settings, this.#own) });
@@ -124,7 +125,7 @@ export class Session extends EventTarget {
     clearTimeout(this.#timer);
     const left = Date.parse(keys.until) - clock.now();
 
-    // Half of the time is left for a server that is away for a while.
+    // Renew at half the remaining lifetime, which leaves time to retry during an outage.
     this.#timer = setTimeout(() => { if (this.#own) this.#renew().catch(() => { this.#timer = setTimeout(() => this.#take(this.#keys), SOON); }); }, Math.min(left / 2, 2 ** 31 - 1));
   }
 }

@@ -1,7 +1,7 @@
-// Signature Version 4 without crypto.subtle, which browsers withhold on plain http. Only short texts are hashed: bodies go as UNSIGNED-PAYLOAD.
+// Signature Version 4 without crypto.subtle, which is unavailable on plain HTTP. File bodies are sent as UNSIGNED-PAYLOAD.
 const encoder = new TextEncoder();
 
-// FIPS 180-4: the constants are the first bits of the fractions of roots of the first primes.
+// FIPS 180-4 defines the constants as the fractional parts of the square and cube roots of the first primes.
 const primes = [];
 for (let n = 2; primes.length < 64; n++) if (primes.every(p => n % p)) primes.push(n);
 const fraction = x => ((x - Math.floor(x)) * 0x100000000) | 0;
@@ -52,13 +52,13 @@ function hmac(key, text) {
 const hex = bytes => Array.from(bytes, b => b.toString(16).padStart(2, '0')).join('');
 export const base64 = bytes => btoa(String.fromCharCode(...bytes));
 
-/** Percent-encodes a text as signatures want it. */
+/** Percent-encodes a string as SigV4 requires. */
 export const encode = text => encodeURIComponent(text).replace(/[!'()*]/g, c => '%' + c.charCodeAt(0).toString(16).toUpperCase());
 
 const queryOf = pairs => Object.entries(pairs).filter(([, v]) => v !== undefined && v !== null)
   .map(([k, v]) => [encode(k), encode(String(v))]).sort(([a], [b]) => (a < b ? -1 : 1)).map(p => p.join('=')).join('&');
 
-/** The server's clock: signatures are refused that are some minutes off, and not every computer knows the time. */
+/** The server's time. Signing with it avoids clock skew errors when the local clock is wrong. */
 export const clock = { ahead: 0, now: () => new Date(Date.now() + clock.ahead) };
 
 function scopeOf({ region }, service = 's3') {
@@ -71,7 +71,7 @@ function signature(secret, { stamp, parts }, canonical) {
   return hex(hmac(key, ['AWS4-HMAC-SHA256', stamp, parts.join('/'), hex(sha256(canonical))].join('\n')));
 }
 
-/** The URL and headers of a request, signed in its header. */
+/** Returns the URL and headers for a request signed with the Authorization header. */
 export function signed(keys, { method, endpoint, path = '/', query = {}, headers = {}, body, service }) {
   const scope = scopeOf(keys, service), search = queryOf(query), hash = typeof body === 'string' ? hex(sha256(body)) : 'UNSIGNED-PAYLOAD';
   const all = { ...headers, 'x-amz-date': scope.stamp, 'x-amz-content-sha256': hash, ...(keys.token && { 'x-amz-security-token': keys.token }) };
@@ -83,7 +83,7 @@ export function signed(keys, { method, endpoint, path = '/', query = {}, headers
   return { url: endpoint + path + (search && '?' + search), headers: all };
 }
 
-/** A link that works without headers until it expires. */
+/** Returns a presigned URL. */
 export function presigned(keys, { method = 'GET', endpoint, path, query = {}, seconds = 900 }) {
   const scope = scopeOf(keys);
   const search = queryOf({

@@ -1,4 +1,4 @@
-// Work that goes on while people look at other pages: uploads, copies, deletions. Each is a line of the tray, with its progress and a way to stop it.
+// Background uploads, copies and deletes that continue across navigation. A tray shows each task's progress and a stop button.
 import { button, fill, h, icon, tool } from './dom.js';
 import { explain, isAbort } from './errors.js';
 import { duration } from './format.js';
@@ -13,15 +13,17 @@ const LEAVES_AFTER = 20_000;
 const isBusy = task => task.state === 'running';
 export const anyBusy = () => tasks.some(isBusy);
 
-/** Where the tray stands in the page. */
+/** Returns the tray elements to add to the layout. */
 export const place = () => [tray, told];
 
 /**
- * Runs work in the background.
- * @param title  what it is
- * @param work   async task => text said at its end. It tells `task.progress(done, total)` and `task.say(text)`, and listens to `task.signal`.
- *               What it adds to `task.faults` ([name, reason]) failed; `task.retry`, where it is set, does those again. `task.waits(text)` says why nothing moves.
- *               `task.leave()` takes its line away: what it did is told elsewhere.
+ * Runs a background task.
+ * @param title  the label in the tray
+ * @param work   async task => completion message. The function should observe `task.signal`, and can use:
+ *               `task.progress(done, total)` and `task.say(text)` to report progress;
+ *               `task.waits(text)` to explain a stall;
+ *               `task.faults` to record failures as [name, reason], and `task.retry` to offer a retry;
+ *               `task.leave()` to remove the task from the tray.
  */
 export function run(title, picture, work) {
   const stop = new AbortController();
@@ -63,11 +65,11 @@ function draw() {
   title.textContent = busy ? `${busy} running` : 'Done';
   clear.hidden = busy > 0;
 
-  // What is done well is in nobody's way for long.
+  // Hide the tray after a delay if no task failed.
   clearTimeout(leaving);
   if (!busy && tasks.length && tasks.every(t => t.state !== 'failed')) leaving = setTimeout(() => { if (!tray.matches(':hover, :focus-within')) { tasks.length = 0; draw(); } }, LEAVES_AFTER);
 
-  // Elements stay where they are, so that no button moves from below a finger or loses the focus.
+  // Reuse elements so that buttons keep their position and focus.
   const wanted = tasks.slice(0, 50);
   for (const task of wanted) line(task);
   const lines = wanted.map(t => t.line);
@@ -87,7 +89,7 @@ function line(task) {
     fill(picture, icon({ done: 'check', failed: 'alert', stopped: 'close' }[task.state] ?? task.picture));
     fill(act, isBusy(task) ? tool(`Stop: ${task.title}`, 'close', task.cancel) : task.retry && task.state !== 'done' && button('Try again', () => { const { retry } = task; task.retry = undefined; tasks.splice(tasks.indexOf(task), 1); retry(); }));
     bar.hidden = !isBusy(task);
-    fill(faults, task.faults.length > 0 && h('details', {}, h('summary', {}, `${task.faults.length} not done`),
+    fill(faults, task.faults.length > 0 && h('details', {}, h('summary', {}, `${task.faults.length} failed`),
       h('ul', {}, task.faults.slice(0, 100).map(([name, reason]) => h('li', {}, h('b', {}, name), ' ', reason)))));
     task.drawn = task.state;
   }

@@ -1,7 +1,7 @@
-// Documents of S3. They are read by the browser's own parser and written with every text escaped.
+// Reads and writes S3 XML documents. All text is escaped on output.
 const escapes = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', '\r': '&#13;' };
 
-/** One element: its content is a text, or elements that this function made. Undefined content leaves the element out. */
+/** Builds an element from text or child elements. Undefined content omits the element. */
 export function element(name, content) {
   if (content === undefined || content === null) return new Markup('');
   const inner = Array.isArray(content) ? content.map(String).join('') : content instanceof Markup ? content : String(content).replace(/[&<>"\r]/g, c => escapes[c]);
@@ -13,11 +13,11 @@ class Markup {
   toString() { return this.text; }
 }
 
-/** All elements of that name below a node. */
+/** Returns all descendants with the given tag name. */
 export const all = (node, name) => [...(node?.getElementsByTagName(name) ?? [])];
 
-/** The text of the first such element; undefined without one. */
+/** Returns the text of the first matching descendant, or undefined. */
 export const text = (node, name) => node?.getElementsByTagName(name)[0]?.textContent;
 
-/** A key as listings with encoding-type=url write it. */
+/** Decodes a key from a listing with encoding-type=url. */
 export const decoded = value => decodeURIComponent((value ?? '').replace(/\+/g, ' '));

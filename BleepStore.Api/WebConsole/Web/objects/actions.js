@@ -1,4 +1,4 @@
-// What can be done with chosen files and folders: delete, bring back, copy, move and rename.
+// Delete, restore, copy, move and rename actions for files and folders.
 import { ask, askText, confirm } from '../lib/dialogs.js';
 import { fill, h, icon } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
@@ -12,10 +12,10 @@ const LANES = 4, LARGEST_COPY = 5 * 2 ** 30, COPIED_PART = 2 ** 30, MOST_UNDONE 
 export const nameOf = item => item.key.replace(/\/$/, '').split('/').pop();
 const what = items => items.length === 1 ? nameOf(items[0]) : count(items.length, 'item');
 
-/** Deletes files and all that folders hold. With versions it can be taken back; without, or where the key may not see whether there are any, it is asked first. */
+/** Deletes files and folders. Offers undo in a versioned bucket, and asks for confirmation if versioning is off or unknown. */
 export const remove = attempt(async (s3, bucket, items, { isVersioned, changed }) => {
   const note = items.some(i => i.isFolder) ? 'Folders are deleted with everything in them. ' : '';
-  if (!isVersioned && !await confirm({ title: `Delete ${what(items)}?`, text: `${note}${isVersioned === false ? 'This bucket keeps no versions, so it cannot be brought back.' : 'Perhaps it cannot be brought back.'}`, action: 'Delete' })) return;
+  if (!isVersioned && !await confirm({ title: `Delete ${what(items)}?`, text: `${note}${isVersioned === false ? 'Versioning is off, so this cannot be undone.' : 'You may not be able to undo this.'}`, action: 'Delete' })) return;
   const markers = [];
   const task = run(`Delete ${what(items)}`, 'trash', async task => {
     let done = 0;
@@ -34,7 +34,7 @@ export const remove = attempt(async (s3, bucket, items, { isVersioned, changed }
   say(`${what(items)} deleted`, ['Undo', () => restore(s3, bucket, markers, { changed })]);
 });
 
-/** Brings back deleted files, and those of folders: removes the markers that hide them, or copies what they hide for who may not remove versions. */
+/** Restores deleted files by removing their delete markers. If that is denied, copies the latest version instead. */
 export const restore = attempt(async (s3, bucket, items, { changed }) => {
   let back = 0;
   for await (const some of s3.everything(bucket, items, { versions: true })) {
@@ -47,10 +47,9 @@ export const restore = attempt(async (s3, bucket, items, { changed }) => {
     back += markers.length;
   }
   changed();
-  say(!back ? `Nothing was deleted in ${what(items)}` : items.length === 1 ? `${nameOf(items[0])} is back` : `${count(back, 'file')} brought back`);
+  say(!back ? `No deleted files in ${what(items)}` : items.length === 1 ? `${nameOf(items[0])} restored` : `${count(back, 'file')} restored`);
 });
 
-/** Gives one file or folder another name. */
 export const rename = (s3, bucket, item, { changed }) => {
   const old = nameOf(item), parent = item.key.slice(0, item.key.length - old.length - (item.isFolder ? 1 : 0));
   return askText({
@@ -69,7 +68,7 @@ async function refuseTaken(s3, bucket, key) {
   if (rows.some(r => r.key === key || key.endsWith('/'))) throw new Error('That name is taken. Choose another one.');
 }
 
-/** Asks for a folder and copies or moves there. */
+/** Prompts for a destination folder, then copies or moves the items. */
 export async function copyOrMove(s3, bucket, prefix, items, moves, { changed }) {
   const verb = moves ? 'Move' : 'Copy';
   let place = { bucket, prefix };
@@ -77,8 +76,8 @@ export async function copyOrMove(s3, bucket, prefix, items, moves, { changed }) 
   await ask({
     title: `${verb} ${what(items)}`, action: `${verb} here`,
     send: async () => {
-      if (place.bucket === bucket && items.some(i => i.isFolder && place.prefix.startsWith(i.key))) throw new Error('A folder cannot go into itself.');
-      if (place.bucket === bucket && place.prefix === prefix) throw new Error(`${what(items)} is in this folder already. Choose another one.`);
+      if (place.bucket === bucket && items.some(i => i.isFolder && place.prefix.startsWith(i.key))) throw new Error('A folder cannot be copied or moved into itself.');
+      if (place.bucket === bucket && place.prefix === prefix) throw new Error(`The destination is the same as the source. Choose another folder.`);
       for (const item of items) await refuseTaken(s3, place.bucket, place.prefix + item.key.slice(prefix.length));
       transfer(s3, bucket, items, { bucket: place.bucket, keyOf: key => place.prefix + key.slice(prefix.length), moves, title: `${verb} ${what(items)}`, changed });
       return true;
@@ -86,17 +85,16 @@ export async function copyOrMove(s3, bucket, prefix, items, moves, { changed }) 
   }, picker);
 }
 
-/** Asks for the name of a new folder; `send` gets it with its slash. A folder is there as soon as a file is in it. */
+/** Prompts for a folder name and passes it to `send` with a trailing slash. */
 export const askFolder = send => askText({ title: 'New folder', label: 'Name', action: 'Create folder', send: name => send(`${name.replace(/^\/+|\/+$/g, '')}/`) });
 
-/** Shows buckets and folders to choose one. */
 async function folderPicker(s3, start, chosen) {
   const buckets = await s3.listBuckets().catch(() => []), names = [...new Set([start.bucket, ...buckets.map(b => b.name)])];
   const list = h('div', { class: 'folders', role: 'group', 'aria-label': 'Folders' }), here = h('p', { class: 'soft', 'aria-live': 'polite' });
   const choice = select(names.map(n => [n, n]), start.bucket, { onchange: () => go(choice.value, '') });
   const go = async (bucket, prefix) => {
     chosen({ bucket, prefix });
-    here.textContent = prefix ? `${bucket}/${prefix}` : `${bucket}, outside of all folders`;
+    here.textContent = prefix ? `${bucket}/${prefix}` : `${bucket} (top level)`;
     const line = (label, picture, act) => h('button', { type: 'button', onclick: act }, icon(picture), h('span', { class: 'cut' }, label));
     const enter = (label, picture, to) => line(label, picture, async () => { await go(bucket, to); list.firstElementChild.focus(); });
     const { rows } = await s3.list(bucket, prefix).catch(e => ({ rows: [], fault: e }));
@@ -107,7 +105,7 @@ async function folderPicker(s3, start, chosen) {
   return h('div', { class: 'stack' }, field('Bucket', choice), list, here);
 }
 
-/** Copies files and all that folders hold, by the server itself; a move removes each one that has arrived. */
+/** Copies files and folders on the server. A move deletes each source only after it has been copied. */
 function transfer(s3, bucket, items, { bucket: target, keyOf, moves, title, changed }) {
   const task = run(title, moves ? 'move' : 'copy', async task => {
     let done = 0;
@@ -124,7 +122,7 @@ function transfer(s3, bucket, items, { bucket: target, keyOf, moves, title, chan
           } catch (e) { task.signal.throwIfAborted(); task.faults.push([object.key, explain(e)]); }
         }
       }));
-      if (moves && arrived.length) task.faults.push(...(await s3.remove(bucket, arrived)).map(r => [r.key, `Copied, but not removed here: ${explain(r)}`]));
+      if (moves && arrived.length) task.faults.push(...(await s3.remove(bucket, arrived)).map(r => [r.key, `Copied, but failed to delete the original: ${explain(r)}`]));
     }
     return `${count(done, 'file')} ${moves ? 'moved' : 'copied'}`;
   });

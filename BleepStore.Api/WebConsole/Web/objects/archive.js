@@ -1,4 +1,4 @@
-// Many files as one ZIP, which the server writes while the browser saves it.
+// Downloads multiple files as a ZIP archive that the server streams.
 import { downloadOf } from '../lib/download.js';
 import { count, number } from '../lib/format.js';
 import { run } from '../lib/tasks.js';
@@ -6,7 +6,7 @@ import { nameOf } from './actions.js';
 
 const MOST = 200_000;
 
-/** Downloads files and all that folders hold. */
+/** Downloads the given files and folders, including subfolders. */
 export function saveAll(s3, bucket, prefix, items) {
   const name = `${items.length === 1 ? nameOf(items[0]) : prefix.split('/').at(-2) ?? bucket}.zip`;
   run(name, 'archive', async task => {
@@ -14,10 +14,10 @@ export function saveAll(s3, bucket, prefix, items) {
     for await (const some of s3.everything(bucket, items, { signal: task.signal })) {
       keys.push(...some.map(o => o.key).filter(key => !key.endsWith('/')));
       task.say(`${number(keys.length)} found`);
-      if (keys.length > MOST) throw new Error(`A ZIP takes up to ${number(MOST)} files. Download folder by folder.`);
+      if (keys.length > MOST) throw new Error(`A ZIP download is limited to ${number(MOST)} files. Select fewer folders.`);
     }
-    if (!keys.length) throw new Error('There are no files in it.');
+    if (!keys.length) throw new Error('The selection contains no files.');
     downloadOf(await s3.archiveLink(bucket), { name, prefix, keys: JSON.stringify(keys) });
-    return `${count(keys.length, 'file')}: the browser saves them`;
+    return `Downloading ${count(keys.length, 'file')}`;
   });
 }

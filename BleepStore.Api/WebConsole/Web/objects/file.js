@@ -1,4 +1,4 @@
-// Everything about one file: its preview, what is known of it, and what can be changed.
+// The file details panel: preview, properties, metadata, tags, Object Lock and versions.
 import { ask, confirm, open } from '../lib/dialogs.js';
 import { button, fill, h, menu, tool } from '../lib/dom.js';
 import { download } from '../lib/download.js';
@@ -11,16 +11,16 @@ import { copyOrMove, nameOf, remove, rename } from './actions.js';
 import { preview } from './preview.js';
 import { share } from './share.js';
 
-/** Downloads a file; one that is gone is told in words, which a download cannot. */
+/** Downloads a file. Sends HEAD first, because errors in the download frame would be invisible. */
 export const save = attempt(async (s3, bucket, item) => {
   await s3.head(bucket, item.key, item.version);
   download(await s3.link(bucket, item.key, { version: item.version, name: nameOf(item) }));
 });
 
 /**
- * Opens the window of a file.
+ * Opens the details panel.
  * @param place  { s3, bucket, prefix, isVersioned, hasLock, changed }
- * @param step   how many files further => the item there
+ * @param step   offset => the file at that offset from this one in the list
  */
 export function openFile(place, item, step = () => undefined) {
   const { s3, bucket } = place, stop = new AbortController(), body = h('div', { class: 'stack file' });
@@ -56,7 +56,7 @@ const facts = pairs => h('dl', {}, pairs.filter(([, value]) => value).map(([name
 const properties = (item, headers, bucket) => section('Properties', true, facts([
   ['Size', `${bytes(item.size)} (${number(item.size)} bytes)`], ['Modified', date(item.modified)], ['Type', headers['content-type']],
   ['Address', `s3://${bucket}/${item.key}`], ['Version', headers['x-amz-version-id']], ['Entity tag', headers.etag?.replaceAll('"', '')],
-  ['Encryption', { AES256: 'By the server (SSE-S3)', 'aws:kms': 'By the server (SSE-KMS)' }[headers['x-amz-server-side-encryption']]],
+  ['Encryption', { AES256: 'SSE-S3', 'aws:kms': 'SSE-KMS' }[headers['x-amz-server-side-encryption']]],
   ['Expires', /expiry-date="([^"]+)"/.exec(headers['x-amz-expiration'])?.[1]],
 ]));
 
@@ -75,7 +75,7 @@ function metadata({ s3, bucket, may, changed }, item, headers, again) {
         await s3.copy({ bucket, key: item.key }, bucket, item.key, replaced);
         return true;
       },
-    }, field('Type', type, 'How browsers treat the file, such as image/png or text/plain.'), field('Cache control', cache, 'How long browsers may keep it, such as max-age=3600.'), lines.element);
+    }, field('Type', type, 'The content type, such as image/png or text/plain.'), field('Cache control', cache, 'How long browsers may cache the file, such as max-age=3600.'), lines.element);
     if (done) { say('Metadata saved'); changed(); again(); }
   });
   return section(`Metadata${own.length ? ` (${own.length})` : ''}`, own.length > 0, own.length ? facts(own) : h('p', { class: 'soft' }, 'None.'), !item.version && may('PutObject') && button('Edit metadata', edit, { icon: 'edit' }));
@@ -86,7 +86,7 @@ function tags({ s3, bucket, may }, item, signal, again) {
   s3.tags(bucket, item.key, item.version, signal).then(found => {
     const edit = attempt(async () => {
       const lines = pairs(found, ['Name', 'Value']);
-      const done = await ask({ title: 'Edit tags', action: 'Save', text: 'Up to ten. Rules of the bucket can go by them.', send: async () => { await s3.putTags(bucket, item.key, item.version, lines.read()); return true; } }, lines.element);
+      const done = await ask({ title: 'Edit tags', action: 'Save', text: 'Add up to 10 tags. Lifecycle rules and policies can filter by tag.', send: async () => { await s3.putTags(bucket, item.key, item.version, lines.read()); return true; } }, lines.element);
       if (done) { say('Tags saved'); again(); }
     });
     fill(box, found.length ? h('ul', { class: 'labels' }, found.map(([k, v]) => h('li', { class: 'badge' }, v ? `${k}: ${v}` : k))) : h('p', { class: 'soft' }, 'None.'), may('PutObjectTagging') && h('div', {}, button('Edit tags', edit, { icon: 'tag' })));
@@ -98,26 +98,26 @@ function protection({ s3, bucket, may }, item, headers, again) {
   const mode = headers['x-amz-object-lock-mode'], until = headers['x-amz-object-lock-retain-until-date'], isHeld = headers['x-amz-object-lock-legal-hold'] === 'ON';
   const edit = attempt(async () => {
     const hold = h('input', { checked: isHeld });
-    const how = select([['', 'Not for a time'], ['GOVERNANCE', 'Until a day; who has the right may end it'], ['COMPLIANCE', 'Until a day; nobody can end it']], mode ?? '');
+    const how = select([['', 'None'], ['GOVERNANCE', 'Governance (can be bypassed with permission)'], ['COMPLIANCE', 'Compliance (cannot be bypassed)']], mode ?? '');
     const day = input({ type: 'date', value: (until ?? new Date(Date.now() + 30 * 864e5).toISOString()).slice(0, 10) });
-    const days = field('Until', day), shown = () => { days.hidden = !how.value; };
+    const days = field('Retain until', day), shown = () => { days.hidden = !how.value; };
     how.addEventListener('change', shown);
     shown();
     const done = await ask({
       title: 'Protect this version', action: 'Save',
       send: async () => {
         if (how.value !== (mode ?? '') || how.value && day.value !== until?.slice(0, 10)) {
-          if (how.value === 'COMPLIANCE' && !await confirm({ title: 'Nobody can take that back', text: `Until ${day.value} nobody can delete this version, not even an administrator.`, action: 'Protect it' })) return false;
+          if (how.value === 'COMPLIANCE' && !await confirm({ title: 'Apply compliance retention?', text: `Even administrators cannot delete this version until ${day.value}. This cannot be undone.`, action: 'Apply' })) return false;
           await s3.putRetention(bucket, item.key, item.version, how.value, new Date(day.value), mode === 'GOVERNANCE');
         }
         if (hold.checked !== isHeld) await s3.putLegalHold(bucket, item.key, item.version, hold.checked);
         return true;
       },
-    }, check('Hold it until somebody ends the hold', hold), field('Keep it', how), days);
+    }, check('Legal hold', hold), field('Retention mode', how), days);
     if (done) { say('Protection saved'); again(); }
   });
   return section('Protection', true, until || isHeld
-    ? facts([['Kept until', until && `${date(until)}${mode === 'COMPLIANCE' ? ', for everybody' : ''}`], ['Hold', isHeld && 'On: it cannot be deleted']])
+    ? facts([['Retained until', until && `${date(until)}${mode === 'COMPLIANCE' ? ' (compliance)' : ''}`], ['Legal hold', isHeld && 'On (blocks deletion)']])
     : h('p', { class: 'soft' }, 'This version can be deleted.'), may('PutObjectRetention') && button('Change', edit, { icon: 'lock' }));
 }
 
@@ -133,16 +133,16 @@ function versions(place, item, signal) {
     }
     fill(box, found.map((v, i) => h('li', {},
       h('div', {}, h('strong', {}, date(v.modified)), ' ', v.isLatest ? h('span', { class: 'badge good' }, 'Current') : v.isMarker && h('span', { class: 'badge bad' }, 'Deleted'),
-        h('p', { class: 'soft' }, v.isMarker ? 'The file was deleted here.' : bytes(v.size))),
-      h('div', { class: 'acts' }, !v.isMarker && tool(`Look at the version of ${date(v.modified)}`, 'eye', () => openFile(place, v)),
-        !v.isMarker && !v.isLatest && may('PutObject') && tool(`Make the version of ${date(v.modified)} the current one`, 'history', attempt(async () => {
+        h('p', { class: 'soft' }, v.isMarker ? 'Delete marker' : bytes(v.size))),
+      h('div', { class: 'acts' }, !v.isMarker && tool(`View the version from ${date(v.modified)}`, 'eye', () => openFile(place, v)),
+        !v.isMarker && !v.isLatest && may('PutObject') && tool(`Restore the version from ${date(v.modified)}`, 'history', attempt(async () => {
           await s3.copy({ bucket, key: v.key, version: v.version }, bucket, v.key);
-          say(`The version of ${date(v.modified)} is the current one again`);
+          say(`Restored the version from ${date(v.modified)}`);
           changed();
           await load();
         })),
-        found.length > 1 && may('DeleteObject') && tool(`Remove version ${i + 1} for good`, 'trash', attempt(async () => {
-          if (!await confirm({ title: 'Remove this version for good?', text: `What the file held on ${date(v.modified)} cannot be brought back.`, action: 'Remove' })) return;
+        found.length > 1 && may('DeleteObject') && tool(`Permanently delete version ${i + 1}`, 'trash', attempt(async () => {
+          if (!await confirm({ title: 'Permanently delete this version?', text: `The version from ${date(v.modified)} cannot be recovered afterward.`, action: 'Delete' })) return;
           const [refused] = await s3.remove(bucket, [v]);
           if (refused) throw Object.assign(new Error(refused.message), refused);
           changed();

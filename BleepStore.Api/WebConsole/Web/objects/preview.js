@@ -1,4 +1,4 @@
-// What is in a file, without a download. Pages, scripts and drawings of others are shown as text or as a picture, and never run.
+// File previews. HTML, scripts and SVG are untrusted, so they are shown as text or images and never executed.
 import { fill, h, icon } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { bytes } from '../lib/format.js';
@@ -15,24 +15,24 @@ const texts = new Set(('txt md csv tsv log json jsonl xml html htm css js mjs ts
 const archives = new Set(['zip', 'gz', 'tgz', 'bz2', 'xz', 'zst', '7z', 'rar', 'tar', 'jar', 'iso']);
 const extension = key => key.split('/').pop().split('.').pop().toLowerCase();
 
-/** 'image', 'video', 'audio', 'pdf', 'text', 'archive' or 'file', by a file's name and, where it is known, its type. */
+/** Classifies a file by extension and content type as 'image', 'video', 'audio', 'pdf', 'text', 'archive' or 'file'. */
 export function kindOf(key, type = '') {
   const ending = extension(key), byName = Object.keys(types).find(kind => types[kind][ending]);
   return byName ?? (/^(image|video|audio)\//.exec(type)?.[1]
     ?? (type === 'application/pdf' ? 'pdf' : texts.has(ending) || /^text\/|[/+](json|xml|javascript|yaml)/.test(type) ? 'text' : archives.has(ending) ? 'archive' : 'file'));
 }
 
-/** An element that fills itself with the preview. */
+/** Returns an element that loads the preview asynchronously. */
 export function preview(s3, bucket, item, type, signal) {
   const kind = kindOf(item.key, type), box = h('div', { class: `preview ${kind}` });
   const show = async () => {
     if (item.size === 0) return h('p', { class: 'soft' }, 'This file is empty.');
     if (kind === 'text') return text(s3, bucket, item, signal);
-    if (!types[kind] || kind === 'image' && item.size > LARGEST_IMAGE) return [icon(kind), h('p', { class: 'soft' }, kind === 'image' ? 'This picture is too large for a preview.' : 'There is no preview for this kind of file.')];
+    if (!types[kind] || kind === 'image' && item.size > LARGEST_IMAGE) return [icon(kind), h('p', { class: 'soft' }, kind === 'image' ? 'This image is too large to preview.' : 'There is no preview for this file type.')];
 
-    // Of one known type, whatever it was stored as: what says that it is a picture is never a page.
+    // Override the stored content type so that a file with a media extension is never rendered as HTML.
     const url = await s3.link(bucket, item.key, { version: item.version, type: types[kind][extension(item.key)] ?? type }), name = item.key.split('/').pop();
-    const broken = () => fill(box, icon(kind), h('p', { class: 'soft' }, 'The browser cannot show this file. It may be damaged, or of another kind than its name says.'));
+    const broken = () => fill(box, icon(kind), h('p', { class: 'soft' }, 'The browser cannot show this file. It may be corrupt or have the wrong extension.'));
     if (kind === 'image') return h('img', { src: url, alt: name, onerror: broken });
     if (kind === 'pdf') return h('iframe', { src: url, title: name });
     return h(kind, { src: url, controls: true, preload: 'metadata', 'aria-label': name, onerror: broken });
@@ -43,5 +43,5 @@ export function preview(s3, bucket, item, type, signal) {
 
 async function text(s3, bucket, item, signal) {
   const answer = await s3.send('GET', { bucket, key: item.key, query: { versionId: item.version }, headers: { range: `bytes=0-${SHOWN - 1}` }, signal, asText: true });
-  return [h('pre', { tabindex: '0', 'aria-label': 'Content' }, answer.text), item.size > SHOWN && h('p', { class: 'hint' }, `The first ${bytes(SHOWN)} of ${bytes(item.size)}.`)];
+  return [h('pre', { tabindex: '0', 'aria-label': 'Content' }, answer.text), item.size > SHOWN && h('p', { class: 'hint' }, `Showing the first ${bytes(SHOWN)} of ${bytes(item.size)}.`)];
 }

@@ -1,8 +1,8 @@
-// Finding names in a folder and in all folders below it.
+// Searches file names in a folder and its subfolders.
 
 /**
- * A way to load a list of what is called so: names of this folder that begin with the text at once, which costs the same in a folder of any length, then all that
- * hold it anywhere, page by page. A folder that is called so stands for what is in it.
+ * Returns a page loader for search results. Prefix matches come first, because they are fast in a folder of any size.
+ * Substring matches from a recursive listing follow. A matching folder appears once, without its contents.
  * @param list  (prefix, { token, delimiter }) => one page
  */
 export function finding(list, prefix, text) {

@@ -1,4 +1,4 @@
-// Links for people without a key.
+// The dialog for sharing a file with a presigned URL.
 import { open } from '../lib/dialogs.js';
 import { button, h } from '../lib/dom.js';
 import { date } from '../lib/format.js';
@@ -16,7 +16,7 @@ export const share = attempt(async (s3, bucket, item) => {
     try {
       link.value = await s3.share(bucket, item.key, { version: item.version, seconds: +time.value, name: how.value === 'save' ? name : undefined });
       last = +time.value;
-      until.textContent = `Whoever has the link can read this file until ${date(Date.now() + last * 1000)}.`;
+      until.textContent = `Anyone with the link can read this file until ${date(Date.now() + last * 1000)}.`;
     } catch (e) { time.value = last; throw e; }
   });
   time.addEventListener('change', make);
@@ -25,7 +25,7 @@ export const share = attempt(async (s3, bucket, item) => {
   if (!link.value) return;
   const isLocal = /^(localhost|127\.|\[::1\])/.test(new URL(s3.endpoint).host);
   open({ title: `Share ${name}` }, h('div', { class: 'stack' },
-    h('div', { class: 'pair' }, field('Works for', time), field('What it does', how)), field('Link', link), until,
-    isLocal && h('p', { class: 'hint' }, `It works on this computer alone, because the server is at ${new URL(s3.endpoint).host}.`),
+    h('div', { class: 'pair' }, field('Expires after', time), field('Behavior', how)), field('Link', link), until,
+    isLocal && h('p', { class: 'hint' }, `This link works only on this computer, because the server address is ${new URL(s3.endpoint).host}.`),
     h('div', { class: 'buttons' }, button('Copy link', () => copyText(link, 'Link copied'), { look: 'main', icon: 'copy', autofocus: true }))));
 });

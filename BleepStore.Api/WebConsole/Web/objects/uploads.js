@@ -1,4 +1,4 @@
-// Uploads from the browser straight to S3. Large files go in parts; one that was interrupted goes on where it was when the same file is chosen again.
+// Uploads files directly to S3. Large files use multipart uploads, which resume when the same file is selected again.
 import { confirm } from '../lib/dialogs.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { bytes, count, number } from '../lib/format.js';
@@ -7,7 +7,7 @@ import { run } from '../lib/tasks.js';
 
 const MB = 2 ** 20, PART = 8 * MB, MOST_PARTS = 9000, LANES = 4, TRIES = 12, STORED = 'bleepstore.uploads';
 
-// Browsers open six connections to a server: some stay free for who looks around meanwhile.
+// Browsers allow six connections per host. Leave some free for browsing during an upload.
 let free = LANES;
 const waiting = [];
 async function inLane(send) {
@@ -23,9 +23,9 @@ const active = new Set();
 const idOf = (s3, bucket, key) => `${s3.endpoint}/${bucket}/${key}`;
 
 /**
- * Sends files, each { key, file }.
- * @param replaces  false asks before files that are there already are replaced
- * @param landed    called now and then while files arrive, and at the end
+ * Uploads a list of { key, file } entries.
+ * @param replaces  if false, prompts before overwriting existing files
+ * @param landed    called periodically as files complete, and once at the end
  */
 export function upload(s3, bucket, files, { replaces = false, landed = () => {} } = {}) {
   const total = files.reduce((sum, f) => sum + f.file.size, 0), title = files.length === 1 ? files[0].file.name : count(files.length, 'file');
@@ -38,7 +38,7 @@ export function upload(s3, bucket, files, { replaces = false, landed = () => {} 
         task.signal.throwIfAborted();
         const { key, file } = files[next++];
         let before = 0;
-        const progress = n => { sent += n - before; before = n; tell(); }, waits = () => task.waits('Waiting for the server. The upload goes on by itself.');
+        const progress = n => { sent += n - before; before = n; tell(); }, waits = () => task.waits('Waiting for the server. The upload will resume automatically.');
         try {
           await (file.size <= PART ? sendWhole : sendParts)(s3, bucket, key, file, { replaces, signal: task.signal, progress, waits });
           progress(file.size);
@@ -57,7 +57,7 @@ export function upload(s3, bucket, files, { replaces = false, landed = () => {} 
     if (failed.length) task.retry = () => upload(s3, bucket, failed, { replaces, landed });
     if (taken.length) askToReplace(s3, bucket, taken, landed);
     const arrived = files.length - failed.length - taken.length;
-    return taken.length ? `${count(arrived, 'file')} uploaded, ${number(taken.length)} already there` : `${bytes(sent)} uploaded`;
+    return taken.length ? `${count(arrived, 'file')} uploaded, ${number(taken.length)} already existed` : `${bytes(sent)} uploaded`;
   });
   return task;
 }
@@ -66,7 +66,7 @@ async function askToReplace(s3, bucket, taken, landed) {
   const [{ key }] = taken, isOne = taken.length === 1, name = key.split('/').pop();
   const yes = await confirm({
     title: isOne ? `Replace ${name}?` : `Replace ${count(taken.length, 'file')}?`, action: 'Replace',
-    text: isOne ? 'A file of that name is here already. Its content will be lost.' : `Files of those names are here already: ${taken.slice(0, 5).map(f => f.key.split('/').pop()).join(', ')}${taken.length > 5 ? ' and others' : ''}. Their content will be lost.`,
+    text: isOne ? 'A file with this name already exists. Its content will be lost.' : `These files already exist: ${taken.slice(0, 5).map(f => f.key.split('/').pop()).join(', ')}${taken.length > 5 ? ' and others' : ''}. Their content will be lost.`,
   });
   if (yes) upload(s3, bucket, taken, { replaces: true, landed });
 }
@@ -75,7 +75,7 @@ const sendWhole = (s3, bucket, key, file, { replaces, signal, progress, waits })
   () => s3.put(bucket, key, file, { type: file.type, headers: replaces ? {} : { 'if-none-match': '*' }, signal, progress }), { signal, tries: TRIES, waits }));
 
 async function sendParts(s3, bucket, key, file, { replaces, signal, progress, waits }) {
-  if (!replaces && await exists(s3, bucket, key, signal)) throw Object.assign(new Error('There already'), { status: 412 });
+  if (!replaces && await exists(s3, bucket, key, signal)) throw Object.assign(new Error('The file already exists.'), { status: 412 });
   const size = Math.max(PART, Math.ceil(file.size / MOST_PARTS / MB) * MB), parts = Math.ceil(file.size / size), id = idOf(s3, bucket, key);
   active.add(id);
   try {
@@ -95,13 +95,13 @@ async function sendParts(s3, bucket, key, file, { replaces, signal, progress, wa
     await s3.completeUpload(bucket, key, uploadId, tags);
     open.save(all => { delete all[id]; });
   } catch (e) {
-    // What somebody stops is cleared away; what broke off can go on later.
+    // Abort a canceled upload, but keep a failed one so that it can be resumed.
     if (isAbort(e)) await discard(s3, open.all()[id]);
     throw e;
   } finally { active.delete(id); }
 }
 
-/** The upload of the same file that was begun before, with its parts. */
+/** Finds an earlier upload of the same file and its completed parts. */
 async function resumed(s3, bucket, key, file) {
   const begun = open.all()[idOf(s3, bucket, key)];
   if (!begun || begun.size !== file.size || begun.modified !== file.lastModified) return undefined;
@@ -112,21 +112,21 @@ async function exists(s3, bucket, key, signal) {
   try { await s3.head(bucket, key, undefined, signal); return true; } catch (e) { if (e.status === 404) return false; throw e; }
 }
 
-/** Uploads into a folder that broke off and can go on: those that this browser began and the server still keeps. */
+/** Lists a folder's resumable uploads: those that this browser started and the server still has. */
 export async function interrupted(s3, bucket, prefix) {
   const mine = Object.values(open.all()).filter(u => u.bucket === bucket && u.key.startsWith(prefix) && !u.key.slice(prefix.length).includes('/') && !active.has(idOf(s3, bucket, u.key)));
   const found = await Promise.all(mine.map(async u => (await s3.openUploads(bucket, u.key)).some(o => o.id === u.uploadId) ? u : open.save(all => { delete all[idOf(s3, bucket, u.key)]; })));
   return found.filter(Boolean);
 }
 
-/** Gives up an interrupted upload. */
+/** Aborts an interrupted upload. */
 export async function discard(s3, upload) {
   if (!upload) return;
   open.save(all => { delete all[idOf(s3, upload.bucket, upload.key)]; });
   await s3.abortUpload(upload.bucket, upload.key, upload.uploadId).catch(() => {});
 }
 
-/** All files that were dropped, those of folders with their paths. */
+/** Returns the dropped files, including the contents of dropped folders. */
 export async function droppedFiles(items, prefix) {
   const files = [], entries = [...items].filter(i => i.kind === 'file').map(i => i.webkitGetAsEntry?.() ?? i.getAsFile());
   const walk = async (entry, path) => {
@@ -139,5 +139,5 @@ export async function droppedFiles(items, prefix) {
   return files;
 }
 
-/** Files of a file picker. */
+/** Converts a file picker's selection to upload entries. */
 export const chosenFiles = (list, prefix) => [...list].map(file => ({ key: prefix + (file.webkitRelativePath || file.name), file }));

@@ -1,4 +1,4 @@
-// Who may use a bucket, and from where.
+// The bucket's Access tab.
 import { cors, ownership, policy, publicAccess, website } from '../buckets/access.js';
 import { hidden, placeOf } from '../buckets/place.js';
 import { heading } from '../lib/page.js';
@@ -14,12 +14,12 @@ export const page = {
     const { bucket } = context.params,
       place = await placeOf(context, bucket);
 
-    // Whether a bucket is public follows from its policy, and a policy may be refused because it would be.
+    // The policy and public access settings affect each other, so a change to either refreshes both.
     const isPublic = place.may('GetPublicAccessBlock') && publicAccess(place, () => rules && rules.draw()),
       rules = place.may('GetBucketPolicy') && policy(place, context.session.account, () => isPublic && isPublic.draw());
     const groups = [
-      group('Who may use it', isPublic, rules, place.may('GetBucketOwnershipControls') && ownership(place)),
-      group('On the web', place.may('GetBucketCors') && cors(place), place.may('GetBucketWebsite') && website(place)),
+      group('Permissions', isPublic, rules, place.may('GetBucketOwnershipControls') && ownership(place)),
+      group('Web access', place.may('GetBucketCors') && cors(place), place.may('GetBucketWebsite') && website(place)),
     ];
     return [heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(place.may) }), groups.some(Boolean) ? panels(groups) : hidden()];
   },

@@ -1,4 +1,4 @@
-// What becomes of a bucket's files by themselves.
+// The bucket's Lifecycle tab.
 import { rules } from '../buckets/lifecycle.js';
 import { hidden, placeOf } from '../buckets/place.js';
 import { heading } from '../lib/page.js';
@@ -7,7 +7,7 @@ import { group, panels } from '../panels/panels.js';
 
 export const page = {
   route: 'buckets/:bucket/lifecycle',
-  title: ({ bucket }) => `Lifecycle of ${bucket}`,
+  title: ({ bucket }) => `Lifecycle rules for ${bucket}`,
   menu: { place: 'bucket', order: 40, label: 'Lifecycle', reads: ['GetBucketLifecycleConfiguration'] },
 
   async render(context) {
@@ -15,7 +15,7 @@ export const page = {
       place = await placeOf(context, bucket);
     return [
       heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(place.may) }),
-      place.may('GetBucketLifecycleConfiguration') ? panels(group('What happens by itself', rules(place))) : hidden(),
+      place.may('GetBucketLifecycleConfiguration') ? panels(group('Automatic cleanup', rules(place))) : hidden(),
     ];
   },
 };

@@ -1,4 +1,4 @@
-// A new bucket with what it should be set to from the start.
+// The form for creating a bucket.
 import { h } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
 import { check, field, form, input, select } from '../lib/forms.js';
@@ -11,7 +11,7 @@ import { nothing } from '../panels/panels.js';
 
 const CLASSIC = 'us-east-1';
 
-/** What somebody writes, as buckets may be called. */
+/** Converts user input to the characters allowed in a bucket name. */
 const bucketName = text =>
   text
     .normalize('NFKD')
@@ -22,7 +22,7 @@ const bucketName = text =>
     .replace(/^-/, '');
 
 async function create({ s3, settings }, { name, versions, lock, ownership, encryption }) {
-  // S3 answers the owner of a bucket as if it had made it anew: what is set on it would change.
+  // CreateBucket can succeed for a bucket that the caller already owns. Check first to avoid overwriting its settings.
   const isThere = await s3.send('HEAD', { bucket: name }).then(
     () => true,
     () => false,
@@ -39,7 +39,7 @@ async function create({ s3, settings }, { name, versions, lock, ownership, encry
     ],
   ].filter(Boolean);
   for (const [what, document] of rest) {
-    // The bucket is there: whoever made it sees it, and what it lacks.
+    // The bucket already exists at this point, so report a failed setting and continue.
     try {
       await s3.send('PUT', { bucket: name, query: { [what]: '' }, body: `${document}` });
     } catch (e) {
@@ -55,14 +55,14 @@ export const page = {
   async render(context) {
     const top = heading({ crumbs: [['Buckets', href('buckets')], ['New bucket']] }),
       { may } = await context.session.rights(context.signal);
-    if (!may('CreateBucket')) return [top, nothing('lock', 'Your key may not create buckets', 'Ask whoever gave it to you for one.')];
+    if (!may('CreateBucket')) return [top, nothing('lock', 'You do not have permission to create buckets', 'Ask your administrator to create one.')];
     const name = input({
       required: true,
       autofocus: true,
       minlength: 3,
       maxlength: 63,
       pattern: '[a-z0-9][a-z0-9.\\-]+[a-z0-9]',
-      title: 'Lower-case letters, digits and hyphens',
+      title: 'Lowercase letters, digits and hyphens',
       oninput: e => {
         const text = bucketName(name.value),
           at = text.length - (name.value.length - name.selectionEnd);
@@ -80,15 +80,15 @@ export const page = {
       });
     const ownership = select(
       [
-        ['BucketOwnerEnforced', 'The owner of the bucket (policies decide)'],
-        ['', 'Whoever uploads them (lists of access control work)'],
+        ['BucketOwnerEnforced', 'Bucket owner (ACLs disabled)'],
+        ['', 'Object writer (ACLs enabled)'],
       ],
       'BucketOwnerEnforced',
     );
     const encryption = select(
       [
-        ['', 'As the server does by default'],
-        ['AES256', 'Always, with the store’s own key'],
+        ['', 'Server default'],
+        ['AES256', 'Server-managed key (SSE-S3)'],
       ],
       '',
     );
@@ -114,10 +114,10 @@ export const page = {
               location.hash = href('buckets/:bucket/objects/*prefix', { bucket: name.value });
             },
           },
-          field('Name', name, 'Such as holiday-photos. It cannot be changed later.'),
-          check('Keep versions', versions, 'A file that is changed or deleted can be brought back. It takes the space of both.'),
-          check('Allow locks', lock, 'Files can be protected from deletion until a day. This cannot be taken back.'),
-          h('details', { class: 'further' }, h('summary', {}, 'More'), h('div', { class: 'stack' }, field('Whose the files are', ownership), field('Encryption', encryption))),
+          field('Name', name, 'For example, holiday-photos. The name cannot be changed later.'),
+          check('Enable versioning', versions, 'Lets you restore overwritten and deleted files. Each version uses storage space.'),
+          check('Enable Object Lock', lock, 'Lets you protect versions from deletion for a retention period. It cannot be disabled later.'),
+          h('details', { class: 'further' }, h('summary', {}, 'More'), h('div', { class: 'stack' }, field('Object ownership', ownership), field('Encryption', encryption))),
         ),
       ),
     ];

@@ -1,4 +1,4 @@
-// What a bucket is set to, but for who may use it.
+// The bucket's Settings tab.
 import { placeOf } from '../buckets/place.js';
 import { encryption, lock, versions } from '../buckets/protection.js';
 import { accessLog, notifications, tags } from '../buckets/records.js';
@@ -9,7 +9,7 @@ import { group, panels } from '../panels/panels.js';
 
 export const page = {
   route: 'buckets/:bucket/settings',
-  title: ({ bucket }) => `Settings of ${bucket}`,
+  title: ({ bucket }) => `Settings for ${bucket}`,
   menu: { place: 'bucket', order: 20, label: 'Settings', reads: ['PutBucketVersioning', 'GetBucketTagging', 'DeleteBucket'] },
 
   async render(context) {
@@ -21,7 +21,7 @@ export const page = {
     return [
       heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(place.may) }),
       panels(
-        group('In this bucket', contents(place, changed), place.may('GetBucketTagging') && tags(place)),
+        group('Overview', contents(place, changed), place.may('GetBucketTagging') && tags(place)),
         group(
           'Protection',
           place.may('GetBucketVersioning') && versions(place),
@@ -29,11 +29,11 @@ export const page = {
           place.may('GetObjectLockConfiguration') && lock(place, changed),
         ),
         group(
-          'Log and notifications',
+          'Logging and notifications',
           place.may('GetBucketLogging') && accessLog(place),
           place.may('GetBucketNotificationConfiguration') && notifications(place),
         ),
-        group('Removal', place.may('DeleteBucket') && removal(place)),
+        group('Danger zone', place.may('DeleteBucket') && removal(place)),
       ),
     ];
   },

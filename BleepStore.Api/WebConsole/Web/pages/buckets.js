@@ -1,4 +1,4 @@
-// All buckets that the key may list; who may not opens one by its name.
+// The bucket list. Users who cannot list a bucket can open it by name.
 import { button, h, icon } from '../lib/dom.js';
 import { askText } from '../lib/dialogs.js';
 import { day } from '../lib/format.js';
@@ -24,7 +24,7 @@ export const page = {
       name: bucket => bucket.name,
       row: bucket => ({ cells: [h('a', { href: objects(bucket.name) }, icon('bucket'), h('span', {}, bucket.name)), day(bucket.created)] }),
       open: bucket => { location.hash = objects(bucket.name); },
-      empty: () => [icon('bucket'), h('h2', {}, 'No buckets yet'), h('p', {}, may('CreateBucket') ? 'A bucket holds files.' : 'A bucket holds files. Ask for the name of one that you may open.'),
+      empty: () => [icon('bucket'), h('h2', {}, 'No buckets yet'), h('p', {}, may('CreateBucket') ? 'Create a bucket to start storing files.' : 'If you have access to a bucket, open it by name.'),
         h('div', { class: 'buttons' }, create() || button('Open a bucket', visit))],
     }, signal);
     return [heading({ crumbs: [['Buckets']], actions: [create()] }), grid.element];

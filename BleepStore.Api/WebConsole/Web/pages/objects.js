@@ -1,4 +1,4 @@
-// A folder of a bucket: everything that people do with files begins here.
+// The file browser for a bucket or folder.
 import { setVersions } from '../buckets/protection.js';
 import { askFolder, copyOrMove, nameOf, remove, rename, restore } from '../objects/actions.js';
 import { saveAll } from '../objects/archive.js';
@@ -16,7 +16,7 @@ import { href } from '../lib/router.js';
 
 const route = 'buckets/:bucket/objects/*prefix';
 
-// Whoever looks for a deleted file looks through many folders.
+// Keep the deleted files view active while the user navigates within this bucket.
 let deletedIn;
 
 export const page = {
@@ -71,7 +71,7 @@ export const page = {
           item.isFolder ? h('a', { href: to(item.key), tabindex: '-1' }, label)
             : item.isMarker ? h('div', {}, label, h('b', { class: 'badge bad' }, 'Deleted')) : h('a', { href: '#', tabindex: '-1', onclick: e => { e.preventDefault(); open(item); } }, label),
           item.isFolder || item.isMarker ? '' : bytes(item.size), date(item.modified),
-          showsDeleted ? mayWrite && mayDelete && button('Bring back', () => restore(s3, bucket, [item], place), { tabindex: '-1' }) : more,
+          showsDeleted ? mayWrite && mayDelete && button('Restore', () => restore(s3, bucket, [item], place), { tabindex: '-1' }) : more,
         ],
       };
     };
@@ -89,12 +89,12 @@ export const page = {
         if (!token) find = filter ? finding(list, prefix, filter) : next => list(prefix, { token: next });
         return find(token);
       },
-      empty: () => filter ? [icon('search'), h('h2', {}, 'Nothing found'), h('p', {}, `No file or folder in ${nameOf({ key: prefix || bucket })} is called so.`)]
-        : showsDeleted && versioning === '' ? [icon('trash'), h('h2', {}, 'Deleted files are gone'), h('p', {}, 'This bucket keeps no versions, so nothing can be brought back.'),
-            may('PutBucketVersioning') && h('div', { class: 'buttons' }, button('Keep versions from now on', attempt(async () => { await setVersions({ s3, bucket }, 'Enabled'); refresh(); }), { look: 'main' }))]
-        : showsDeleted ? [icon('trash'), h('h2', {}, 'Nothing was deleted here')]
+      empty: () => filter ? [icon('search'), h('h2', {}, 'Nothing found'), h('p', {}, `No files or folders in ${nameOf({ key: prefix || bucket })} match your search.`)]
+        : showsDeleted && versioning === '' ? [icon('trash'), h('h2', {}, 'Versioning is off'), h('p', {}, 'Deleted files cannot be restored without versioning.'),
+            may('PutBucketVersioning') && h('div', { class: 'buttons' }, button('Enable versioning', attempt(async () => { await setVersions({ s3, bucket }, 'Enabled'); refresh(); }), { look: 'main' }))]
+        : showsDeleted ? [icon('trash'), h('h2', {}, 'No deleted files')]
         : !mayWrite ? [icon('folder'), h('h2', {}, 'Nothing here yet')]
-        : [icon('upload'), h('h2', {}, 'Drop files here'), h('p', {}, 'Or choose them. Whole folders work, too.'), h('div', { class: 'buttons' }, button('Choose files', () => files.click()))],
+        : [icon('upload'), h('h2', {}, 'Drop files here'), h('p', {}, 'You can also drop folders.'), h('div', { class: 'buttons' }, button('Choose files', () => files.click()))],
       changed: () => draw(),
     }, signal);
 
@@ -116,8 +116,8 @@ export const page = {
     const onSelection = [chosen, mayRead && one('Download', 'download', items => (items.length === 1 && !items[0].isFolder ? save(s3, bucket, items[0]) : saveAll(s3, bucket, prefix, items))),
       mayRead && one('Copy to…', 'copy', items => copyOrMove(s3, bucket, prefix, items, false, place)),
       mayRead && mayDelete && one('Move to…', 'move', items => copyOrMove(s3, bucket, prefix, items, true, place)),
-      mayDelete && one('Delete', 'trash', items => remove(s3, bucket, items, place)), tool('Select nothing', 'close', () => grid.selectAll(false))];
-    const onDeleted = [chosen, one('Bring back', 'history', items => restore(s3, bucket, items, place)), onSelection.at(-1)];
+      mayDelete && one('Delete', 'trash', items => remove(s3, bucket, items, place)), tool('Clear selection', 'close', () => grid.selectAll(false))];
+    const onDeleted = [chosen, one('Restore', 'history', items => restore(s3, bucket, items, place)), onSelection.at(-1)];
     const bar = h('div', { class: 'toolbar', role: 'toolbar', 'aria-label': 'Files' });
     let shown;
     const draw = () => {
@@ -132,8 +132,8 @@ export const page = {
     const showBroken = attempt(async () => {
       const found = signal.aborted ? [] : await interrupted(s3, bucket, prefix);
       broken.hidden = !found.length;
-      fill(broken, found.map(u => h('div', { class: 'banner' }, icon('upload'), h('p', {}, `The upload of ${u.key.slice(prefix.length)} was interrupted. Choose the file again to go on where it was.`),
-        button('Choose the file', () => files.click()), button('Give it up', async () => { await discard(s3, u); showBroken(); }))));
+      fill(broken, found.map(u => h('div', { class: 'banner' }, icon('upload'), h('p', {}, `The upload of ${u.key.slice(prefix.length)} was interrupted. Choose the file again to resume.`),
+        button('Choose the file', () => files.click()), button('Discard upload', async () => { await discard(s3, u); showBroken(); }))));
     });
     showBroken();
 
@@ -142,7 +142,7 @@ export const page = {
       class: 'browser', onkeydown: e => { if (e.key === '/' && !e.target.closest('input')) { e.preventDefault(); search.focus(); } },
     }, heading({ crumbs, tabs: tabs(may), actions: [mayWrite && button('Upload', () => files.click(), { look: 'main', icon: 'upload' })] }), broken, bar, grid.element, files, folder);
 
-    // Files may fall anywhere on the page.
+    // The whole page is a drop target.
     let depth = 0;
     const on = (type, act) => mayWrite && addEventListener(type, e => { if (e.dataTransfer?.types.includes('Files')) act(e); }, { signal });
     on('dragenter', () => { if (depth++ === 0) browser.classList.add('drop'); });

@@ -1,4 +1,4 @@
-// The server, for who may administer it.
+// The server administration page.
 import { events } from '../administration/events.js';
 import { withKey } from '../administration/key.js';
 import { backups, checks, configuration, metrics, state } from '../administration/server.js';
@@ -10,7 +10,7 @@ import { parts } from '../panels/panels.js';
 style('administration/server.css');
 
 const all = {
-  '': ['State', state],
+  '': ['Status', state],
   metrics: ['Metrics', metrics],
   checks: ['Checks', checks],
   backups: ['Backups', backups],
@@ -21,7 +21,7 @@ const partOf = part => (Object.hasOwn(all, part) ? part : '');
 
 export const page = {
   route: 'server/*part',
-  title: ({ part }) => (partOf(part) ? `${all[part][0]} of the server` : 'Server'),
+  title: ({ part }) => (partOf(part) ? `Server ${all[part][0].toLowerCase()}` : 'Server'),
   menu: { order: 50, icon: 'server', label: 'Server' },
   needs: 'server',
 
@@ -30,6 +30,6 @@ export const page = {
       const chosen = partOf(context.params.part),
         view = await all[chosen][1](context);
       const links = Object.entries(all).map(([part, [label]]) => [label, href('server/*part', { part }), part === chosen]);
-      return [heading({ crumbs: [['Server']] }), parts('Parts of the server', links), view];
+      return [heading({ crumbs: [['Server']] }), parts('Server sections', links), view];
     }),
 };

@@ -1,4 +1,4 @@
-// Users, groups, roles and policies of the account, and the accounts of the server.
+// The IAM page: users, groups, roles, policies and accounts.
 import { accounts } from '../administration/accounts.js';
 import { holder } from '../administration/holder.js';
 import { kinds, mayChange } from '../administration/iam.js';
@@ -39,7 +39,7 @@ async function view(context) {
   return [
     heading({ crumbs: [[labels[place]]], actions: [add] }),
     parts(
-      'Parts of users',
+      'IAM sections',
       links.map(p => [labels[p], to(p), p === place]),
     ),
     element,

@@ -1,9 +1,9 @@
-// Whole documents, for what no form has a field for.
+// A text editor for JSON policies and XML configurations.
 import { open } from '../lib/dialogs.js';
 import { fill, h, icon } from '../lib/dom.js';
 import { field, form, select } from '../lib/forms.js';
 
-/** What a document says or what is wrong with it, as a list; faults come first. */
+/** Renders a document's validation errors, followed by its summary. */
 export const saying = (sentences, faults = []) =>
   h(
     'ul',
@@ -13,10 +13,10 @@ export const saying = (sentences, faults = []) =>
   );
 
 /**
- * Opens an editor. Resolves to true when `send` has taken the text.
- * @param examples  [[label, text]] to start from
- * @param above     a field above the text
- * @param check     text => { sentences, faults }: shown while somebody writes; with faults nothing is sent
+ * Opens an editor. Resolves to true if `send` accepted the text.
+ * @param examples  templates, as [[label, text]]
+ * @param above     a field to show above the editor
+ * @param check     text => { sentences, faults }; runs as the user types, and any fault prevents saving
  */
 export function edit({ title, label = 'Document', hint, text, examples = [], check, action = 'Save', send, look, above }) {
   return new Promise(resolve => {
@@ -60,7 +60,7 @@ export function edit({ title, label = 'Document', hint, text, examples = [], che
           look,
           cancel: () => close(),
           send: async () => {
-            if (judge()?.faults.length) throw new Error('Mend what is marked above, then save again.');
+            if (judge()?.faults.length) throw new Error('Fix the errors above, then save again.');
             if ((await send(area.value)) !== false) {
               isDone = true;
               close();
@@ -77,7 +77,7 @@ export function edit({ title, label = 'Document', hint, text, examples = [], che
   });
 }
 
-/** A document of S3 as people read it: indented, without namespaces. */
+/** Formats XML with indentation and without the default namespace. */
 export function pretty(node, depth = 0) {
   const indent = '  '.repeat(depth),
     attributes = [...node.attributes].map(a => (a.name === 'xmlns' ? '' : ` ${a.name}="${escaped(a.value)}"`)).join('');

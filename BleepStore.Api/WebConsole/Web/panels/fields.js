@@ -1,10 +1,10 @@
-// Fields that forms of settings have in common.
+// Form controls shared by the settings dialogs.
 import { button, h, tool } from '../lib/dom.js';
 import { input } from '../lib/forms.js';
 
 let last = 0;
 
-/** One of several, each with a sentence about it: options are [value, label, hint]. */
+/** Creates a radio group. Each option is [value, label, hint]. */
 export function choices(label, options, value, changed) {
   const name = `choice-${++last}`;
   const element = h(
@@ -25,7 +25,7 @@ export function choices(label, options, value, changed) {
   return { element, read };
 }
 
-/** A box to tick in front of a sentence with numbers in it: `parts` are texts and inputs, which count only when the box is ticked. */
+/** Creates a checkbox followed by inline text and inputs. The inputs are enabled only while it is checked. */
 export function ticked(isOn, ...parts) {
   const id = `ticked-${++last}`,
     numbers = parts.filter(p => p instanceof HTMLInputElement);
@@ -53,7 +53,7 @@ export function ticked(isOn, ...parts) {
 
 export const numeral = (label, value, attributes = {}) => input({ type: 'number', min: 1, step: 1, required: true, value, 'aria-label': label, ...attributes });
 
-/** Names with values, each pair in a line that can be taken away, and a line to add one. */
+/** Creates an editable list of name-value pairs. */
 export function pairs(given, [name, value]) {
   const list = h('div', { class: 'pairs', role: 'group', 'aria-label': 'Entries' });
   const add = (k = '', v = '') => {
@@ -62,7 +62,7 @@ export function pairs(given, [name, value]) {
       {},
       input({ value: k, 'aria-label': name, placeholder: name, required: true }),
       input({ value: v, 'aria-label': value, placeholder: value }),
-      tool('Remove this line', 'close', () => {
+      tool('Remove row', 'close', () => {
         made.remove();
         more.focus();
       }),
@@ -71,14 +71,14 @@ export function pairs(given, [name, value]) {
     return made;
   };
   given.forEach(([k, v]) => add(k, v));
-  const more = button('Add a line', () => add().firstElementChild.focus(), { icon: 'plus' });
+  const more = button('Add row', () => add().firstElementChild.focus(), { icon: 'plus' });
   return {
     element: h('div', { class: 'stack' }, list, h('div', {}, more)),
     read: () => [...list.children].map(l => [...l.querySelectorAll('input')].map(i => i.value)),
   };
 }
 
-/** What stands in the lines of a text, without empty ones. */
+/** Splits text into trimmed, nonempty lines. */
 export const linesOf = text =>
   text
     .split('\n')

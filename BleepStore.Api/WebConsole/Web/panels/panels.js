@@ -1,20 +1,20 @@
-// Pages that say how things stand: groups of lines, each with what holds now in plain words and the way to change it.
+// Layout components for settings pages. Each row shows a setting's current state and its actions.
 import { button, content, fill, h, icon, menu, style, tool } from '../lib/dom.js';
 import { explain, isAbort } from '../lib/errors.js';
 import { attempt } from '../lib/notices.js';
 
 style('panels/panels.css');
 
-/** The body of a page: what is in it scrolls together. */
+/** Creates the scrollable page body. */
 export const panels = (...children) => h('div', { class: 'panels' }, ...children);
 
-/** Lines that belong together, on one card; nothing where none is left. */
+/** Groups rows on a card. Returns false if there are no rows. */
 export function group(title, ...lines) {
   const shown = content(lines);
   return shown.length > 0 && h('section', { class: 'group', 'aria-label': title }, h('h2', {}, title), h('div', { class: 'lines' }, shown));
 }
 
-/** Parts of a page, as [label, address, isCurrent]; where they do not fit, the current one is scrolled into view. */
+/** Renders tabs from [label, href, isCurrent] entries and scrolls the current tab into view. */
 export function parts(label, all) {
   const made = h(
     'nav',
@@ -28,9 +28,10 @@ export function parts(label, all) {
 export const badge = (text, look = '') => h('b', { class: `badge ${look}` }, text);
 
 /**
- * One line.
- * @param load  async changed => { text, badge, more, actions, others }: text or several texts; actions are [label, act, options] and shown as buttons, others are
- *              the items of a menu. An act that resolves to something true has changed the line, which is then read anew.
+ * Creates a settings row.
+ * @param load  async changed => { text, badge, more, actions, others }. `text` is a string or an array.
+ *              `actions` are buttons, as [label, act, options], and `others` are menu items.
+ *              The row reloads when an action resolves to a truthy value.
  */
 export function line(title, signal, load) {
   const name = h('h3', { tabindex: '-1' }, title),
@@ -40,7 +41,7 @@ export function line(title, signal, load) {
     told = h('span', { class: 'unseen', role: 'status' });
   const element = h('div', { class: 'line', 'aria-busy': 'true' }, h('div', { class: 'top' }, h('div', { class: 'words' }, name, state), acts), more, told);
 
-  // Eyes see what has changed; ears are told.
+  // Announce the change to screen readers.
   const changed = async () => {
     await draw();
     told.textContent = `${title}: saved`;
@@ -58,7 +59,7 @@ export function line(title, signal, load) {
       shown = await load(changed);
     } catch (e) {
       if (isAbort(e)) return;
-      shown = { text: e.status === 403 ? 'Your key may not see this.' : explain(e) };
+      shown = { text: e.status === 403 ? 'You do not have permission to view this.' : explain(e) };
     }
     if (signal?.aborted) return;
     const focused = element.contains(document.activeElement)
@@ -73,7 +74,7 @@ export function line(title, signal, load) {
       content([shown.text]).map(t => (t instanceof Node ? t : h('p', {}, t))),
     );
     const menuOf = tool(
-      `More for ${title}`,
+      `More actions for ${title}`,
       'more',
       () =>
         menu(
@@ -91,7 +92,7 @@ export function line(title, signal, load) {
     more.hidden = extra.length === 0;
     element.setAttribute('aria-busy', 'false');
 
-    // Whoever pressed a button that is there no longer goes on at its line.
+    // Restore focus if the focused button was replaced.
     if (focused !== undefined && !element.contains(document.activeElement))
       ([...element.querySelectorAll('button')].find(b => b.textContent === focused) ?? name).focus();
   }
@@ -100,7 +101,7 @@ export function line(title, signal, load) {
   return element;
 }
 
-/** Things in a line, such as rules or keys: each is { title, text, badge, actions }, and its buttons change the line, too. */
+/** Lists items such as rules or keys within a row. Each is { title, text, badge, actions }. A successful action reloads the row. */
 export const entries = (items, changed) =>
   h(
     'ul',
@@ -132,7 +133,7 @@ export const entries = (items, changed) =>
     ),
   );
 
-/** Names and values. */
+/** Renders name-value pairs, omitting empty values. */
 export const facts = pairs =>
   h(
     'dl',
@@ -142,6 +143,6 @@ export const facts = pairs =>
       .map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))),
   );
 
-/** Nothing there, with what to do about it. */
+/** Renders an empty state with optional actions. */
 export const nothing = (picture, title, text, ...actions) =>
   h('div', { class: 'empty' }, icon(picture), h('h2', {}, title), h('p', {}, text), h('div', { class: 'buttons' }, actions));

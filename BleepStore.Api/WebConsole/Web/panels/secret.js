@@ -1,10 +1,10 @@
-// A new key: its secret is shown here and never again.
+// Shows a new access key. The secret cannot be retrieved later.
 import { open } from '../lib/dialogs.js';
 import { button, h, tool } from '../lib/dom.js';
 import { field, input } from '../lib/forms.js';
 import { copyText } from '../lib/notices.js';
 
-/** Resolves when the window was closed. */
+/** Resolves when the dialog closes. */
 export const showSecret = (title, accessKey, secret) =>
   new Promise(resolve => {
     const id = input({ readonly: true, class: 'code', value: accessKey }),
@@ -14,7 +14,7 @@ export const showSecret = (title, accessKey, secret) =>
       h(
         'div',
         { class: 'stack' },
-        h('p', {}, 'Copy the secret now: it is shown only this once. Whoever has both can do all that this key may.'),
+        h('p', {}, 'Copy the secret key now and store it securely. It will not be shown again.'),
         h(
           'div',
           { class: 'secret' },
