@@ -1,4 +1,4 @@
-# The server alone, for platforms that the graph is published to. The context is the root of the repository.
+# The server image for Aspire publishing. Build it with the repository root as the context.
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .

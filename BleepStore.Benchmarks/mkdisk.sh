@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A fresh, journaled ext4 file system in a file, for figures of durable writes: what a machine's own disk has been through shows in them, and one
-# without a journal makes new files many times dearer. Needs root and a loop device.
+# Creates a fresh, journaled ext4 image for write benchmarks. An aged file system skews the results, and creating files
+# is much slower without a journal. Requires root and a loop device.
 #   mkdisk.sh up DIR      makes DIR/mnt
 #   mkdisk.sh down DIR    removes it
 #   SIZE=40G mkdisk.sh up DIR
@@ -16,7 +16,7 @@ case $1 in
         mkdir -p "$2/mnt"
         truncate -s "${SIZE:-12G}" "$image"
         mkfs.ext4 -q -F "$image"
-        # Past the page cache: else every sync of the commit log would first write out whatever else went into the image.
+        # Use direct I/O. Otherwise every WAL sync would also flush all other writes to the image.
         device=$(losetup --find --show --direct-io=on "$image")
         mount -o discard "$device" "$2/mnt"
         echo "$2/mnt"

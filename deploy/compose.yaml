@@ -1,4 +1,4 @@
-# BleepStore in a container, with its data in a volume. docs/install.md tells how to make the image.
+# Runs BleepStore with a persistent data volume. See docs/install.md to build the image.
 #   echo "BLEEPSTORE_SECRET_KEY=$(openssl rand -hex 20)" > .env
 #   docker compose up -d
 name: bleepstore
@@ -8,10 +8,10 @@ services:
     restart: unless-stopped
     ports:
       - 9000:9000             # S3
-      - 127.0.0.1:9001:9001   # admin API, for this machine alone
+      - 127.0.0.1:9001:9001   # console and admin API, loopback only
     environment:
       BLEEPSTORE__AUTH__ACCESS_KEY: ${BLEEPSTORE_ACCESS_KEY:-admin}
-      BLEEPSTORE__AUTH__SECRET_KEY: ${BLEEPSTORE_SECRET_KEY:?put a secret of your own into the file .env}
+      BLEEPSTORE__AUTH__SECRET_KEY: ${BLEEPSTORE_SECRET_KEY:?set BLEEPSTORE_SECRET_KEY in .env}
     volumes:
       - data:/app/data
     healthcheck:
@@ -19,7 +19,7 @@ services:
       interval: 15s
       timeout: 15s
       start_period: 30s
-    stop_grace_period: 40s    # requests in flight have 30 of them
+    stop_grace_period: 40s    # longer than the server's 30 s shutdown timeout
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]

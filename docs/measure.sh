@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Measures what must not grow with the size of things, on this machine, with a ReadyToRun build of the server:
-# start and idle memory; memory during a body of 5 GiB (or SIZE_GIB) up and down with curl; start with 100,000 garbage entries; pages of a
-# list of 100,000 keys. Needs the .NET SDK, curl 7.88 or newer, and three times SIZE_GIB of disk below MEASURE_DIR (default: a temporary directory).
+# Checks that a ReadyToRun build's resource use does not grow with data size. Measures startup time, idle memory,
+# memory during a 5 GiB (or SIZE_GIB) upload and download, startup with 100,000 garbage rows, and listings of 100,000 keys.
+# Requires the .NET SDK, curl 7.88 or later, and 3 x SIZE_GIB of free space in MEASURE_DIR (default: a temporary directory).
 #   docs/measure.sh
 #   SIZE_GIB=1 docs/measure.sh
 #   SERVER=/opt/bleepstore/bleepstore docs/measure.sh     measures that build instead
-# "Cold" takes the server's files and the runtime's out of the page cache first, as far as no other process has them mapped.
+# A "cold" start first evicts the server and runtime files from the page cache, unless another process has them mapped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
@@ -57,7 +57,7 @@ s3() {
         --header 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"
 }
 
-# peak_during COMMAND...: the most that was resident while it ran, from the kernel's own high-water mark.
+# peak_during COMMAND...: prints the server's peak resident memory (VmHWM) while the command ran.
 peak_during() {
     echo 5 > "/proc/$server/clear_refs"
     "$@"
@@ -73,13 +73,13 @@ if [[ -z $program ]]; then
     program=$work/publish/bleepstore
 fi
 
-echo "== start and idle"
+echo "== startup and idle memory"
 for run in 1 2 3 4 5; do
     kind=warm
     [[ $run == 1 ]] && kind=cold && forget_files
     start_server
     sleep 3
-    echo "$kind: ready after $ready_ms ms; idle $(mib VmRSS); $(awk '{ print ($14 + $15) * 10 }' "/proc/$server/stat") ms of processor so far"
+    echo "$kind: ready after $ready_ms ms; idle $(mib VmRSS); $(awk '{ print ($14 + $15) * 10 }' "/proc/$server/stat") ms of CPU time"
     stop_server
 done
 
@@ -97,10 +97,10 @@ before=$(kib VmRSS)
 begun=$(now_ms)
 peak=$(peak_during s3 --output /dev/null "$url/measure/large")
 echo "down: $(($(now_ms) - begun)) ms; resident before $((before / 1024)) MiB, at the peak $((peak / 1024)) MiB (+$(((peak - before) / 1024)))"
-s3 "$url/measure/large" | cmp - "$work/sparse" && echo "the bytes are the same"
+s3 "$url/measure/large" | cmp - "$work/sparse" && echo "downloaded data matches"
 stop_server
 
-echo "== garbage and lists"
+echo "== garbage collection and listings"
 dotnet build BleepStore.Tests -c Release -v quiet --nologo "-clp:ErrorsOnly;NoSummary"
 BLEEPSTORE_TEST_SERVER=$program BleepStore.Tests/bin/Release/net10.0/BleepStore.Tests -class BleepStore.Tests.Figures.SizeTests -explicit only \
     -method '*100_000*' -showLiveOutput -noLogo -noColor | grep -E 'OUTPUT|FAIL|Total'
