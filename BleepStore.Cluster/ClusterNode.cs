@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Cluster.Blobs;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
@@ -50,7 +51,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         var server = await PeerServer.StartAsync(settings, certificates, () => IsNew(settings), cancellationToken);
         if (settings.Discovery is { } discovery && KnownMachines.OthersOf(settings).IsEmpty)
         {
-            KnownMachines.Remember(settings, await discovery.FindOthersAsync(settings, certificates, time, say, cancellationToken));
+            KnownMachines.Remember(settings, await new DnsPeerFinder(discovery).FindOthersAsync(settings, certificates, time, say, cancellationToken));
         }
 
         settings = settings.Discovery is null ? settings : settings with { Others = KnownMachines.OthersOf(settings) };
@@ -75,10 +76,10 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <exception cref="ClusterChangeException">The node has no cluster metadata.</exception>
     public static void Recover(ClusterSettings settings)
     {
-        var rows = new RowFolder(RowsOf(settings));
+        var rows = new RowFolder(settings.ReplicaDirectory);
         if (!rows.HasRows)
         {
-            throw new ClusterChangeException($"No cluster metadata was found in {RowsOf(settings)}.");
+            throw new ClusterChangeException($"No cluster metadata was found in {settings.ReplicaDirectory}.");
         }
 
         rows.Recover();
@@ -93,9 +94,6 @@ internal sealed class ClusterNode : IAsyncDisposable
         return OpenRows(settings, certificates, new PeerCopies(KnownMachines.OthersOf(settings), certificates, time), mostCommits: null, time, static _ => { });
     }
 
-    /// <summary>Folder of this machine's metadata.</summary>
-    public static string RowsOf(ClusterSettings settings) => Path.Join(settings.Directory, "metadata");
-
     /// <summary>Derives the root key, as 64 hex digits, for a cluster that has none configured.</summary>
     public static string DeriveRootKey(string secret)
         => Convert.ToHexStringLower(HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), 32, salt: [], info: "bleepstore root key"u8.ToArray()));
@@ -105,7 +103,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         var rows = OpenRows(_settings, _certificates, _copies, _settings.SnapshotThreshold, time, _say);
         _rows = rows.Copy;
-        _server.Serve(rows.Copy);
+        _server.MapRows(new ReplicaEndpoint(rows.Copy).HandleAsync);
         return rows;
     }
 
@@ -216,7 +214,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         var members = KnownMachines.OthersOf(settings).Select(peer => peer.EtcdClient).Prepend(settings.Self.EtcdClient);
         var etcd = settings.Etcd ?? new EtcdOptions([.. members], Tls: certificates.ClientOptions);
-        return ReplicatedRowStore.Open(new EtcdLog(etcd, time), copies, RowsOf(settings), mostCommits, time, say);
+        return ReplicatedRowStore.Open(new EtcdLog(etcd, time), copies, settings.ReplicaDirectory, mostCommits, time, say);
     }
 
     private static async Task ChangeAsync(Func<Task> change)
@@ -272,8 +270,3 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
     }
 }
-
-/// <summary>A cluster administration request was rejected or failed.</summary>
-/// <param name="message">The reason, for display to the operator.</param>
-/// <param name="innerException">The underlying error.</param>
-public sealed class ClusterChangeException(string message, Exception? innerException = null) : Exception(message, innerException);

@@ -53,6 +53,9 @@ public sealed record ClusterSettings
     /// <summary>The directory for etcd data, certificates and the metadata replica.</summary>
     public required string Directory { get; init; }
 
+    /// <summary>The directory of the metadata replica.</summary>
+    internal string ReplicaDirectory => Path.Join(Directory, "metadata");
+
     /// <summary>The secret shared by all nodes.</summary>
     public required string Secret { get; init; }
 

@@ -59,7 +59,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         var arriving = new ArrivingBlobs(local);
         var storage = new ReplicatedObjectStorage(settings.Self, local, arriving, server, peer => new PeerClient(peer, certificates, time), time, say);
         storage.Use(KnownMachines.OthersOf(settings));
-        server.Serve(local, arriving, storage.Repair);
+        server.MapBlobs(new BlobEndpoints(local, arriving, storage.Repair).HandleAsync);
         return storage;
     }
 

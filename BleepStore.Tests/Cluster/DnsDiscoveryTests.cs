@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Tests.Events.Brokers;
@@ -75,7 +76,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
         {
             Resolve = (name, _) => name == "machines.test" && _known.Length > 0 ? Task.FromResult(_known) : throw new SocketException((int)SocketError.HostNotFound),
         };
-        return await dns.FindOthersAsync(SettingsOf(machine), _certificates, TimeProvider.System, Say, Token);
+        return await new DnsPeerFinder(dns).FindOthersAsync(SettingsOf(machine), _certificates, TimeProvider.System, Say, Token);
     }
 
     private void Say(string line)

@@ -1,5 +1,5 @@
 using BleepStore.Cluster;
-using BleepStore.Cluster.Members;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Tests.Metadata.Servers;

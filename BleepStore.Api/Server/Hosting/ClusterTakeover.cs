@@ -77,9 +77,9 @@ internal sealed class ClusterTakeover : IAsyncDisposable
             Directory.Delete(etcd, recursive: true);
         }
 
-        if (Directory.Exists(ClusterNode.RowsOf(cluster)))
+        if (Directory.Exists(cluster.ReplicaDirectory))
         {
-            Directory.Delete(ClusterNode.RowsOf(cluster), recursive: true);
+            Directory.Delete(cluster.ReplicaDirectory, recursive: true);
         }
 
         return new ClusterTakeover(database, mark);

@@ -4,36 +4,38 @@ using Mono.Cecil.Cil;
 namespace BleepStore.Tests.Repository;
 
 /// <summary>
-/// The floors of each project, lowest first: code may use its own floor and those below. Folders that stand together on a floor are separated by a comma;
-/// <c>.</c> is the project's own folder.
+/// Lists each project's layers, lowest first. Code may depend on its own layer and lower ones. A layer is a comma-separated list of folders, where <c>.</c> is the
+/// project root. A type in the root that composes the other layers is listed by name.
 /// </summary>
-public sealed class FloorTests
+public sealed class LayeringTests
 {
     [Theory]
     [InlineData("bleepstore", "BleepStore.Api", "Wire", "Authentication", "Requests", "Rules", "Authorization", "Operations", "Pipeline", "Maintenance", "Server,WebConsole", ".")]
     [InlineData("BleepStore.Metadata", "BleepStore.Metadata", "Records,RecordEncoding,Commands,Listing,Snapshots,.", "Files", "Engines", "Memory,Sqlite,Shared", "Local,Postgres,DynamoDb,Cosmos,Firestore,Etcd")]
     [InlineData("BleepStore.Storage", "BleepStore.Storage", "Checksums", ".", "FileSystem", "Local,Memory", "Gateways", "Aws,Azure,Gcp,Sqlite")]
-    public void References_point_down(string assembly, string root, params string[] floors)
+    [InlineData("BleepStore.Cluster", "BleepStore.Cluster", "Members", ".", "Peers", "Log", "Coordination", "Blobs", "ClusterNode")]
+    [InlineData("BleepStore.Events", "BleepStore.Events", ".", "Http", "Messages", "Dispatch", "Kafka,Nats,RabbitMq,Redis,Webhook", "EventSinks")]
+    public void No_type_depends_on_a_higher_layer(string assembly, string root, params string[] layers)
     {
         using var module = ModuleDefinition.ReadModule(Path.Combine(AppContext.BaseDirectory, assembly + ".dll"));
-        var types = module.Types.Where(type => IsBelow(type.Namespace, root)).ToArray();
-        types.Select(type => FolderOf(type, root)).Distinct().Except(floors.SelectMany(floor => floor.Split(','))).ShouldBeEmpty("they stand on no floor");
-
-        int FloorOf(TypeReference type) => Array.FindIndex(floors, floor => floor.Split(',').Contains(FolderOf(type, root)));
+        var types = module.Types.Where(IsInProject).ToArray();
+        types.Select(ComponentOf).Distinct().Except(layers.SelectMany(layer => layer.Split(','))).ShouldBeEmpty("every folder must be assigned to a layer");
 
         types.SelectMany(type => TypeUses.Of(type).Select(used => (User: type, Used: used)))
-            .Where(pair => IsBelow(pair.Used.Namespace, root) && FloorOf(pair.Used) > FloorOf(pair.User))
-            .Select(pair => $"{pair.User.FullName} uses {pair.Used.FullName}, which stands above it")
+            .Where(pair => IsInProject(pair.Used) && LayerOf(pair.Used) > LayerOf(pair.User))
+            .Select(pair => $"{pair.User.FullName} depends on {pair.Used.FullName}, which is in a higher layer")
             .Distinct()
             .ShouldBeEmpty();
+
+        bool IsInProject(TypeDefinition type) => type.Namespace == root || type.Namespace.StartsWith(root + ".", StringComparison.Ordinal);
+
+        int LayerOf(TypeDefinition type) => Array.FindIndex(layers, layer => layer.Split(',').Contains(ComponentOf(type)));
+
+        string ComponentOf(TypeDefinition type)
+            => type.Namespace != root ? type.Namespace[(root.Length + 1)..].Split('.')[0] : layers.Contains(type.Name) ? type.Name : ".";
     }
 
-    private static bool IsBelow(string space, string root) => space == root || space.StartsWith(root + ".", StringComparison.Ordinal);
-
-    private static string FolderOf(TypeReference type, string root)
-        => type.Namespace == root ? "." : type.Namespace[(root.Length + 1)..].Split('.')[0];
-
-    /// <summary>Finds which types of its own assembly a type's declarations and code name.</summary>
+    /// <summary>Finds the types in the same assembly that a type references in its signatures and IL.</summary>
     private static class TypeUses
     {
         public static IEnumerable<TypeDefinition> Of(TypeDefinition type)
@@ -71,7 +73,7 @@ public sealed class FloorTests
             _ => [],
         };
 
-        /// <summary>The type itself, or those that an array, a reference or a generic type is made of.</summary>
+        /// <summary>Unwraps array, by-reference and generic types.</summary>
         private static IEnumerable<TypeReference> Parts(TypeReference? type) => type switch
         {
             null => [],

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using BleepStore.Cluster.Peers;
 
-namespace BleepStore.Cluster.Members;
+namespace BleepStore.Cluster.Peers;
 
 /// <summary>
 /// Combines the configured peers with the last known membership, which is saved in a file. Membership changes therefore need no configuration

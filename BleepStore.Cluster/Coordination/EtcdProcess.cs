@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using BleepStore.Cluster.Log;
+using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Shared;
 
-namespace BleepStore.Cluster.Members;
+namespace BleepStore.Cluster.Coordination;
 
 /// <summary>Supervises the local etcd process: restarts it when it exits, and stops it when this process exits or crashes.</summary>
 internal sealed class EtcdProcess : IDisposable
@@ -139,7 +140,7 @@ internal sealed class EtcdProcess : IDisposable
 
     private string[] MakeArguments()
     {
-        var isRecovering = new RowFolder(ClusterNode.RowsOf(_settings)).IsRecovering;
+        var isRecovering = new RowFolder(_settings.ReplicaDirectory).IsRecovering;
         var (members, isNew) = (_settings.All.Select(peer => $"{EtcdMembership.NameOf(peer)}={Text(peer.EtcdPeer)}").ToImmutableArray(), true);
         if (!Directory.Exists(Path.Join(_data, "member", "wal")))
         {

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Metadata.Shared;
 using MembersClient = BleepStore.Metadata.Etcd.Api.Cluster.ClusterClient;
 
-namespace BleepStore.Cluster.Members;
+namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
 /// Uses etcd's member list as the cluster membership when each node runs an etcd member. The configured peers serve only for bootstrap and as seeds.

@@ -10,7 +10,7 @@ using BleepStore.Metadata.Shared;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace BleepStore.Cluster.Members;
+namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
 /// Stores the membership in one key of an external etcd cluster, updated by compare-and-swap. Each node also keeps its member ID on disk, so a wiped
@@ -149,7 +149,7 @@ internal sealed class ListedMembership : IMembership
     private async Task<bool> TryJoinAsync(bool hasBlobs, bool bringsStore, Action<string> say, CancellationToken cancellationToken)
     {
         var (members, version) = await ReadAsync(cancellationToken);
-        var (rows, own) = (new RowFolder(ClusterNode.RowsOf(_settings)), ReadNumber(_settings));
+        var (rows, own) = (new RowFolder(_settings.ReplicaDirectory), ReadNumber(_settings));
         if (rows.IsRecovering)
         {
             return await TryEnterAsync([], version, new ClusterMember(NewNumber(), _settings.Self, HasServed: true), cancellationToken);

@@ -1,0 +1,102 @@
+using System.Globalization;
+using System.Text;
+using BleepStore.Cluster.Peers;
+using BleepStore.Storage;
+using BleepStore.Storage.Local;
+using Microsoft.AspNetCore.Http;
+
+namespace BleepStore.Cluster.Blobs;
+
+/// <summary>Handles requests from peers to read, store, delete, list and repair blobs.</summary>
+internal sealed class BlobEndpoints(LocalObjectStorage local, ArrivingBlobs arriving, BlobRepair repair)
+{
+    public async Task HandleAsync(HttpContext context)
+    {
+        var path = context.Request.Path.Value ?? "";
+        try
+        {
+            if (path == PeerProtocol.Repair)
+            {
+                if (context.Request.Query["leaving"] is [{ Length: > 0 } leaving])
+                {
+                    repair.Leaving = leaving;
+                }
+
+                var pass = HttpMethods.IsPost(context.Request.Method) ? repair.Ask() : repair.PassesDone;
+                context.Response.Headers[PeerProtocol.PassHeader] = pass.ToString(CultureInfo.InvariantCulture);
+            }
+            else if (path == PeerProtocol.Blobs)
+            {
+                await ListAsync(context);
+            }
+            else if (path.StartsWith(PeerProtocol.Blobs + "/", StringComparison.Ordinal) && BlobId.TryParse(path.AsSpan(PeerProtocol.Blobs.Length + 1), out var id))
+            {
+                await HandleBlobAsync(context, id);
+            }
+            else
+            {
+                context.Response.StatusCode = StatusCodes.Status404NotFound;
+            }
+        }
+        catch (IOException e) when (!context.Response.HasStarted)
+        {
+            // Report a corrupt replica as missing, so that the caller tries another node.
+            context.Response.StatusCode = e is BlobCorruptException ? StatusCodes.Status404NotFound : StatusCodes.Status507InsufficientStorage;
+        }
+        catch (Exception) when (context.Response.HasStarted)
+        {
+            context.Abort();
+        }
+    }
+
+    private async Task HandleBlobAsync(HttpContext context, BlobId id)
+    {
+        var cancellationToken = context.RequestAborted;
+        var blob = new StoredBlob(id, local.Name, "", Number("total"), StoredLength: 0);
+        switch (context.Request.Method)
+        {
+            case "PUT":
+                if (!await arriving.WriteAsync(id, context.Request.Body, blob.Length, cancellationToken))
+                {
+                    // Drain the body. The sender could mistake an early response for a broken connection.
+                    await context.Request.Body.CopyToAsync(Stream.Null, cancellationToken);
+                }
+
+                context.Response.StatusCode = StatusCodes.Status201Created;
+                break;
+            case "DELETE":
+                await local.DeleteAsync(blob, cancellationToken);
+                context.Response.StatusCode = StatusCodes.Status204NoContent;
+                break;
+            case "HEAD":
+                var length = await local.FindLengthAsync(id, cancellationToken);
+                context.Response.StatusCode = length is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
+                context.Response.Headers[PeerProtocol.LengthHeader] = length?.ToString(CultureInfo.InvariantCulture);
+                break;
+            default:
+                await using (var content = await local.OpenAsync(blob, Number("offset"), Number("length"), cancellationToken))
+                {
+                    if (content is null)
+                    {
+                        context.Response.StatusCode = StatusCodes.Status404NotFound;
+                        break;
+                    }
+
+                    context.Response.ContentLength = Number("length");
+                    await content.CopyToAsync(context.Response.Body, cancellationToken);
+                }
+
+                break;
+        }
+
+        long Number(string name) => long.TryParse(context.Request.Query[name], CultureInfo.InvariantCulture, out var number) ? number : 0;
+    }
+
+    private async Task ListAsync(HttpContext context)
+    {
+        await foreach (var blob in local.ListAsync(context.RequestAborted))
+        {
+            await context.Response.WriteAsync(PeerProtocol.Write(blob), Encoding.ASCII, context.RequestAborted);
+        }
+    }
+}

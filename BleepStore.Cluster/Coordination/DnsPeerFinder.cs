@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using BleepStore.Cluster.Members;
+using BleepStore.Cluster.Peers;
+
+namespace BleepStore.Cluster.Coordination;
+
+/// <summary>Finds the other nodes through DNS when this node knows no peers yet.</summary>
+internal sealed class DnsPeerFinder(DnsDiscovery dns)
+{
+    /// <summary>
+    /// Waits until all expected nodes respond or one of them already belongs to a cluster. Returns their advertised IDs and addresses, because
+    /// resolved IP addresses may change.
+    /// </summary>
+    public async Task<ImmutableArray<ClusterPeer>> FindOthersAsync(
+        ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, Action<string> say, CancellationToken cancellationToken)
+    {
+        for (var said = ""; ; await Task.Delay(dns.RefreshInterval, time, cancellationToken))
+        {
+            var answers = await Task.WhenAll((await ResolveAsync(cancellationToken)).Select(address => AskAsync(address, certificates, time, cancellationToken)));
+            var others = answers.OfType<MachineState>().Where(machine => machine.Peer.Id != settings.Self.Id).DistinctBy(machine => machine.Peer.Id).ToImmutableArray();
+            if (others.Any(machine => !machine.IsNew) || others.Length == dns.Machines - 1)
+            {
+                return [.. others.Select(machine => machine.Peer)];
+            }
+
+            var found = others.Length < dns.Machines
+                ? $"Waiting for more nodes: {dns.Name} resolves to {others.Length + 1} of the {dns.Machines} nodes required by cluster.dns.machines."
+                : $"{dns.Name} resolves to {others.Length + 1} new nodes, but cluster.dns.machines is {dns.Machines}. Waiting until the numbers match.";
+            if (found != said)
+            {
+                say(said = found);
+            }
+        }
+    }
+
+    private async Task<IPAddress[]> ResolveAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await dns.Resolve(dns.Name, cancellationToken);
+        }
+        catch (SocketException)
+        {
+            // The name has no records yet.
+            return [];
+        }
+    }
+
+    private async Task<MachineState?> AskAsync(IPAddress address, ClusterCertificates certificates, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var host = address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : address.ToString();
+        using var client = new PeerClient(new ClusterPeer("", host, dns.Port), certificates, time);
+        try
+        {
+            return await client.FindStateAsync(cancellationToken);
+        }
+        catch (HttpRequestException)
+        {
+            return null;
+        }
+    }
+}
