@@ -1,3 +1,5 @@
+using BleepStore.Storage;
+
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
@@ -34,19 +36,9 @@ internal static class ExpectContinue
     }
 
     /// <summary>The request's body, which knows whether it was asked for: the first read is what makes Kestrel send the 100.</summary>
-    private sealed class WatchedBody(Stream inner) : Stream
+    private sealed class WatchedBody(Stream inner) : ForwardStream
     {
         public bool WasRead { get; private set; }
-
-        public override bool CanRead => true;
-
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
@@ -54,21 +46,10 @@ internal static class ExpectContinue
             return inner.ReadAsync(buffer, cancellationToken);
         }
 
-        public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-            ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-        public override int Read(byte[] buffer, int offset, int count)
+        public override int Read(Span<byte> buffer)
         {
             WasRead = true;
-            return inner.Read(buffer, offset, count);
+            return inner.Read(buffer);
         }
-
-        public override void Flush() => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
     }
 }

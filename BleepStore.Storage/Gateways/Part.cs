@@ -6,7 +6,7 @@ namespace BleepStore.Storage.Gateways;
 /// A seekable stream over the frames sent in one request. The frames stay in memory until the provider acknowledges them, so the request can be
 /// retried.
 /// </summary>
-internal sealed class Part : Stream
+internal sealed class Part : ForwardStream
 {
     private readonly List<byte[]> _frames = [];
     private long _length;
@@ -18,11 +18,7 @@ internal sealed class Part : Stream
     public IEnumerable<ReadOnlyMemory<byte>> Frames
         => _frames.Select((frame, index) => (ReadOnlyMemory<byte>)frame.AsMemory(0, (int)Math.Min(FrameLayout.FrameSize, _length - ((long)index * FrameLayout.FrameSize))));
 
-    public override bool CanRead => true;
-
     public override bool CanSeek => true;
-
-    public override bool CanWrite => false;
 
     public override long Length => _length;
 
@@ -79,23 +75,4 @@ internal sealed class Part : Stream
 
         return count;
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-        => cancellationToken.IsCancellationRequested ? ValueTask.FromCanceled<int>(cancellationToken) : ValueTask.FromResult(Read(buffer.Span));
-
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken)
-        => ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override long Seek(long offset, SeekOrigin origin)
-        => _position = offset + (origin == SeekOrigin.Begin ? 0 : origin == SeekOrigin.Current ? _position : _length);
-
-    public override void Flush()
-    {
-    }
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 }

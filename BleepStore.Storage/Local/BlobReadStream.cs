@@ -10,7 +10,7 @@ namespace BleepStore.Storage.Local;
 /// Whole frames are read directly into the caller's buffer, so a buffer of at least 64 KiB avoids a copy. If verification fails, the read throws and
 /// the buffer may contain corrupt data. A small blob takes one open, one read and one close.
 /// </remarks>
-internal sealed class BlobReadStream : Stream
+internal sealed class BlobReadStream : ForwardStream
 {
     // Files up to this size are read in one call, because the copy is cheaper than a second read.
     private const int WholeFileLimit = BlobLayout.FrameSize - 1;
@@ -38,18 +38,6 @@ internal sealed class BlobReadStream : Stream
     }
 
     public override bool CanRead => !_disposed;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     /// <summary>Opens a range, which must be within the blob.</summary>
     /// <param name="file">The blob's file. The stream takes ownership of it.</param>
@@ -97,28 +85,6 @@ internal sealed class BlobReadStream : Stream
         return total;
     }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-    {
-        if (cancellationToken.IsCancellationRequested)
-        {
-            return ValueTask.FromCanceled<int>(cancellationToken);
-        }
-
-        try
-        {
-            return new ValueTask<int>(Read(buffer.Span));
-        }
-        catch (IOException exception)
-        {
-            return ValueTask.FromException<int>(exception);
-        }
-    }
-
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
     public override async Task CopyToAsync(Stream destination, int bufferSize, CancellationToken cancellationToken)
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(Math.Max(bufferSize, BlobLayout.FrameSize));
@@ -135,16 +101,6 @@ internal sealed class BlobReadStream : Stream
             ArrayPool<byte>.Shared.Return(buffer);
         }
     }
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -5,6 +5,7 @@ using System.Text;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Wire.Bodies;
 using BleepStore.Api.Wire.Protocol;
+using BleepStore.Storage;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -198,19 +199,11 @@ internal sealed class SentBody
 }
 
 /// <summary>Gives its bytes in pieces of chosen sizes, asynchronously, as a network does.</summary>
-internal sealed class PiecemealStream(byte[] bytes, Func<int> nextSize) : Stream
+internal sealed class PiecemealStream(byte[] bytes, Func<int> nextSize) : ForwardStream
 {
     private int _at;
 
     public int Reads { get; private set; }
-
-    public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
 
     public override long Position { get => _at; set => throw new NotSupportedException(); }
 
@@ -224,16 +217,4 @@ internal sealed class PiecemealStream(byte[] bytes, Func<int> nextSize) : Stream
         _at += count;
         return count;
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 }

@@ -1,15 +1,11 @@
+using BleepStore.Storage;
+
 namespace BleepStore.Tests.Figures;
 
 /// <summary>A body of any length whose bytes are made as they are read, the same for every reader.</summary>
-internal sealed class GeneratedBody(long length) : Stream
+internal sealed class GeneratedBody(long length) : ForwardStream
 {
     private long _position;
-
-    public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
 
     public override long Length => length;
 
@@ -29,18 +25,4 @@ internal sealed class GeneratedBody(long length) : Stream
         _position += count;
         return count;
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => ValueTask.FromResult(Read(buffer.Span));
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 }

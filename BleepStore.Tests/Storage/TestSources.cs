@@ -1,3 +1,5 @@
+using BleepStore.Storage;
+
 namespace BleepStore.Tests.Storage;
 
 /// <summary>Bytes that are the same on every run, differ from frame to frame and need no memory of their own.</summary>
@@ -36,7 +38,7 @@ internal static class TestBytes
 }
 
 /// <summary>A request body as the network delivers it: in pieces, of unknown end, and able to throw or do something at any byte.</summary>
-internal sealed class TestSource(long length, int pieceSize = int.MaxValue, long startAt = 0) : Stream
+internal sealed class TestSource(long length, int pieceSize = int.MaxValue, long startAt = 0) : ForwardStream
 {
     private long _position;
 
@@ -45,20 +47,6 @@ internal sealed class TestSource(long length, int pieceSize = int.MaxValue, long
 
     /// <summary>Called before each read with the bytes handed out so far.</summary>
     public Func<long, CancellationToken, ValueTask>? BeforeRead { get; init; }
-
-    public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -78,16 +66,4 @@ internal sealed class TestSource(long length, int pieceSize = int.MaxValue, long
         _position += count;
         return count;
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException("Bodies are read asynchronously.");
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 }
