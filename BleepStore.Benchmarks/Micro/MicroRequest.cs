@@ -6,6 +6,7 @@ using BleepStore.Benchmarks.Wire;
 using BleepStore.Benchmarks.Workloads;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Time.Testing;
 
 namespace BleepStore.Benchmarks.Micro;
 
@@ -17,7 +18,7 @@ internal static class MicroRequest
 
     private static readonly S3Endpoint Endpoint = new(new Uri("http://127.0.0.1:9000"), AccessKey, Secret, "us-east-1", "benchmark");
 
-    public static TimeProvider Time { get; } = new StandingTime();
+    public static TimeProvider Time { get; } = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
 
     public static RequestFactory Requests { get; } = new(Endpoint, Time);
 
@@ -48,13 +49,6 @@ internal static class MicroRequest
 
     /// <summary>The request, parsed but not verified.</summary>
     public static IncomingRequest ToIncoming(PreparedRequest request) => Parser.Parse(ToContext(request), "0000000000000001");
-
-    private sealed class StandingTime : TimeProvider
-    {
-        private readonly DateTimeOffset _now = System.GetUtcNow();
-
-        public override DateTimeOffset GetUtcNow() => _now;
-    }
 
     private sealed class OneCredential : ICredentialLookup
     {

@@ -24,7 +24,7 @@ internal sealed class RowCopy : IAsyncDisposable
     private readonly Action<string> _say;
 
     // Null for a CLI command that runs alongside the server and reads the server's replica.
-    private readonly DirectoryLock? _lock;
+    private readonly LockFile? _lock;
     private readonly CancellationTokenSource _ended = new();
     private readonly Task _running;
 
@@ -38,7 +38,7 @@ internal sealed class RowCopy : IAsyncDisposable
     private long _synced;
     private long _toldAt;
 
-    private RowCopy(ICommitLog log, IOtherCopies others, string directory, DirectoryLock? owned, TimeProvider time, Action<string> say)
+    private RowCopy(ICommitLog log, IOtherCopies others, string directory, LockFile? owned, TimeProvider time, Action<string> say)
     {
         (_log, _others, _folder, _lock, _time, _say, _toldAt) = (log, others, new RowFolder(directory), owned, time, say, time.GetTimestamp());
         View = new RowView(time, AskAgain);
@@ -60,7 +60,7 @@ internal sealed class RowCopy : IAsyncDisposable
     /// <exception cref="MetadataUnavailableException">Another server is using the directory.</exception>
     public static RowCopy Start(ICommitLog log, IOtherCopies others, string directory, bool isServer, TimeProvider time, Action<string> say)
     {
-        DirectoryLock? owned = null;
+        LockFile? owned = null;
         try
         {
             owned = DirectoryLock.Acquire(directory);

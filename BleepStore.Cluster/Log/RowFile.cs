@@ -136,8 +136,7 @@ internal sealed class RowFile : IRowReader
     /// <param name="place">The log position after the changes.</param>
     public void Apply(IEnumerable<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> changes, LogPlace place)
     {
-        _writer.Execute("BEGIN IMMEDIATE");
-        try
+        _writer.RunInTransaction(() =>
         {
             foreach (var (key, value) in changes)
             {
@@ -153,19 +152,7 @@ internal sealed class RowFile : IRowReader
             }
 
             _putPlace.Bind(place.Position).Bind(place.Number).Bind(place.Head.Span).Run();
-            _writer.Execute("COMMIT");
-        }
-        catch
-        {
-            _writer.ResetStatements();
-            if (_writer.InTransaction)
-            {
-                _writer.Execute("ROLLBACK");
-            }
-
-            throw;
-        }
-
+        });
         Place = place;
         if (_unsynced > BytesPerSync)
         {

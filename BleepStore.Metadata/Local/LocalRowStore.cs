@@ -15,7 +15,7 @@ internal sealed class LocalRowStore : IRowStore
     private const int RowsPerLine = 1000;
     private const long SmallJournal = 64L << 20;
 
-    private readonly DirectoryLock _lock;
+    private readonly LockFile _lock;
     private readonly string _path;
     private readonly Lock _gate = new();
     private readonly Action<string> _fatal;

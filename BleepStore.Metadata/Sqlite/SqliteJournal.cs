@@ -20,9 +20,6 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
 
     private bool _isMarked = isMarked;
 
-    /// <summary>True when a database has a journal that may hold commits.</summary>
-    public static bool Exists(string path) => new FileInfo(PathOf(path)) is { Exists: true, Length: > 0 };
-
     /// <summary>True when the database file, read alone, says that it needs its journal.</summary>
     public static bool IsNeededBy(string path)
     {
@@ -47,7 +44,7 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
     /// <exception cref="MetadataFormatException">Its journal is missing.</exception>
     public static void CheckPresent(string path)
     {
-        if (!Exists(path) && IsNeededBy(path))
+        if (!SqliteDatabase.HasWal(path) && IsNeededBy(path))
         {
             throw new MetadataFormatException(
                 $"{path} is without its journal {PathOf(path)}, which holds the latest commits: copy both files while the server is stopped, or use bleepstore backup.");
@@ -62,7 +59,7 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
     /// </remarks>
     public static void MakeTrue(string path)
     {
-        if (!Exists(path))
+        if (!SqliteDatabase.HasWal(path))
         {
             return;
         }

@@ -17,7 +17,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     private static readonly TimeSpan ReaderBusyTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _path;
-    private readonly DirectoryLock? _lock;
+    private readonly LockFile? _lock;
     private readonly SqliteWriter? _writer;
     private readonly SpaceReserve _reserve;
     private readonly KnownRows _known = new();

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace BleepStore.Storage.FileSystem;
 
 /// <summary>Maps errno values and .NET exceptions to the exception types documented on <see cref="IFileSystem"/>.</summary>
@@ -11,13 +9,8 @@ internal static class FileErrors
 
     public static Exception FromError(int error, string action, string path)
     {
-        string message = $"Could not {action} {path}: {Marshal.GetPInvokeErrorMessage(error)}";
-        return error switch
-        {
-            LinuxCalls.NoSpace or LinuxCalls.QuotaExceeded => new StorageFullException(message),
-            LinuxCalls.AccessDenied or LinuxCalls.NotPermitted or LinuxCalls.ReadOnlyFileSystem => new UnauthorizedAccessException(message),
-            _ => new IOException(message, error),
-        };
+        var exception = LinuxCalls.ToException(error, action, path);
+        return error is LinuxCalls.NoSpace or LinuxCalls.QuotaExceeded ? new StorageFullException(exception.Message) : exception;
     }
 
     /// <summary>Checks for a disk-full or quota error. .NET stores the system error number in HResult.</summary>

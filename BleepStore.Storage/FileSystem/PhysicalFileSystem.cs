@@ -167,7 +167,17 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         (OperatingSystem.IsLinux() ? LinuxCalls.FreeBytes(path) : null) ?? new DriveInfo(path).AvailableFreeSpace;
 
     /// <inheritdoc/>
-    public IDisposable Lock(string path) => LockFile.Take(path);
+    public IDisposable Lock(string path)
+    {
+        try
+        {
+            return LockFile.TryAcquire(path, out var holder) ?? throw new StoreLockedException(path, holder);
+        }
+        catch (IOException exception) when (FileErrors.IsFull(exception))
+        {
+            throw new StorageFullException(exception.Message);
+        }
+    }
 
     private static FileEntry ToEntry(ref FileSystemEntry entry)
     {

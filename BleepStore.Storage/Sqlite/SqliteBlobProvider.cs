@@ -36,9 +36,9 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     private readonly string _path;
     private readonly PhysicalFileSystem _fileSystem = new();
     private readonly IDisposable _lock;
-    private readonly SqliteConnection _writer;
-    private readonly SqliteConnection _purger;
-    private readonly ConcurrentBag<SqliteConnection> _readers = [];
+    private readonly SqliteDatabase _writer;
+    private readonly SqliteDatabase _purger;
+    private readonly ConcurrentBag<SqliteDatabase> _readers = [];
     private readonly SemaphoreSlim _writing = new(1);
     private readonly Dictionary<long, int> _reads = [];
     private readonly HashSet<long> _deleted;
@@ -58,12 +58,12 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         {
             // Create the file with owner-only permissions, which SQLite then applies to the WAL.
             (_fileSystem.OpenFile(_path, writable: true) ?? _fileSystem.CreateFile(_path, preallocateBytes: 0)).Dispose();
-            _writer = SqliteConnection.Open(_path, Settings + Schema);
-            _purger = SqliteConnection.Open(_path, PurgeSettings);
+            _writer = Connect(Settings + Schema);
+            _purger = Connect(PurgeSettings);
             using var names = _fileSystem.OpenDirectory(directory);
             names.Sync();
-            _content = _writer.First(Highest, row => row.Number(0));
-            _deleted = mayRemove ? [.. _writer.All("SELECT content FROM dead", row => row.Number(0))] : [];
+            _content = _writer.Cached(Highest).First(row => row.Int64(0));
+            _deleted = mayRemove ? [.. _writer.Cached("SELECT content FROM dead").All(int.MaxValue, row => row.Int64(0))] : [];
         }
         catch
         {
@@ -103,7 +103,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     public async Task<IProviderUpload> BeginUploadAsync(NewObject target, CancellationToken cancellationToken)
     {
         var number = 0L;
-        await WriteAsync(() => _writer.Run("INSERT INTO dead VALUES (?)", number = ++_content), cancellationToken);
+        await WriteAsync(() => _writer.Cached("INSERT INTO dead VALUES (?)").Bind(number = ++_content).Run(), cancellationToken);
         return new Upload(this, target.Name, number);
     }
 
@@ -146,8 +146,8 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     public Task<ProviderPage> ListAsync(string? next, CancellationToken cancellationToken)
     {
-        var rows = Read(reader => reader.All(
-            "SELECT name, length FROM objects WHERE name > ? ORDER BY name LIMIT ?", row => (row.Text(0), row.Number(1)), next ?? "", NamesPerPage));
+        var rows = Read(reader => reader.Cached("SELECT name, length FROM objects WHERE name > ? ORDER BY name LIMIT ?")
+            .Bind(next ?? "").Bind(NamesPerPage).All(int.MaxValue, row => (row.Text(0), row.Int64(1))));
         return Task.FromResult(new ProviderPage(rows, rows.Count < NamesPerPage ? null : rows[^1].Item1));
     }
 
@@ -161,7 +161,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     public ProviderFault Explain(Exception exception) => exception switch
     {
         ProviderRefusalException e => e.Fault,
-        SqliteStorageException { IsFull: true } => new ProviderFault(FaultKind.Full, exception.Message),
+        SqliteEngineException { IsFull: true } => new ProviderFault(FaultKind.Full, exception.Message),
         _ => new ProviderFault(FaultKind.Refused, exception.Message),
     };
 
@@ -178,14 +178,14 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         return ValueTask.CompletedTask;
     }
 
-    private static (long Number, long Length) Find(SqliteConnection connection, string name)
-        => connection.First<(long, long)?>("SELECT content, length FROM objects WHERE name = ?", row => (row.Number(0), row.Number(1)), name)
+    private static (long Number, long Length) Find(SqliteDatabase connection, string name)
+        => connection.Cached("SELECT content, length FROM objects WHERE name = ?").Bind(name).First<(long, long)?>(row => (row.Int64(0), row.Int64(1)))
             ?? throw new ProviderRefusalException(FaultKind.Absent, $"{name} does not exist");
 
     /// <summary>Runs a query with exclusive use of a pooled connection.</summary>
-    public T Read<T>(Func<SqliteConnection, T> read)
+    public T Read<T>(Func<SqliteDatabase, T> read)
     {
-        var reader = _readers.TryTake(out var idle) ? idle : SqliteConnection.Open(_path, PurgeSettings);
+        var reader = _readers.TryTake(out var idle) ? idle : Connect(PurgeSettings);
         try
         {
             return read(reader);
@@ -196,13 +196,29 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         }
     }
 
+    private SqliteDatabase Connect(string settings)
+    {
+        var database = SqliteDatabase.Open(_path, busyTimeout: TimeSpan.FromSeconds(10));
+        try
+        {
+            database.OnFailedSync = static error => ProcessFatalErrors.Instance.End(new DurabilityLostException("the blob database", error));
+            database.Execute(settings);
+            return database;
+        }
+        catch
+        {
+            database.Dispose();
+            throw;
+        }
+    }
+
     private async Task WriteAsync(Action work, CancellationToken cancellationToken)
     {
         await _writing.WaitAsync(cancellationToken);
         try
         {
             // The commit blocks on disk I/O.
-            await Task.Run(() => _writer.InTransaction(work), CancellationToken.None);
+            await Task.Run(() => _writer.RunInTransaction(work), CancellationToken.None);
         }
         finally
         {
@@ -212,7 +228,8 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     private void Publish(string name, long number, long length)
     {
-        if (_writer.Run("INSERT INTO objects VALUES (?, ?, ?) ON CONFLICT DO NOTHING", name, number, length) == 0)
+        _writer.Cached("INSERT INTO objects VALUES (?, ?, ?) ON CONFLICT DO NOTHING").Bind(name).Bind(number).Bind(length).Run();
+        if (_writer.Changes == 0)
         {
             throw new ProviderRefusalException(FaultKind.Exists, $"{name} already exists");
         }
@@ -222,14 +239,14 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     {
         foreach (var frame in content.Frames)
         {
-            _writer.Run("INSERT OR REPLACE INTO frames VALUES (?, ?)", (number << FrameBits) + first++, frame);
+            _writer.Cached("INSERT OR REPLACE INTO frames VALUES (?, ?)").Bind((number << FrameBits) + first++).Bind(frame.Span).Run();
         }
     }
 
     private void Remove(string name)
     {
-        if (_writer.First<long?>("DELETE FROM objects WHERE name = ? RETURNING content", row => row.Number(0), name) is { } number
-            && _writer.First("SELECT count(*) FROM objects WHERE content = ?", row => row.Number(0), number) == 0)
+        if (_writer.Cached("DELETE FROM objects WHERE name = ? RETURNING content").Bind(name).First<long?>(row => row.Int64(0)) is { } number
+            && _writer.Cached("SELECT count(*) FROM objects WHERE content = ?").Bind(number).First(row => row.Int64(0)) == 0)
         {
             Forget(number);
         }
@@ -237,7 +254,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     private void Forget(long number)
     {
-        _writer.Run("INSERT OR IGNORE INTO dead VALUES (?)", number);
+        _writer.Cached("INSERT OR IGNORE INTO dead VALUES (?)").Bind(number).Run();
         lock (_reads)
         {
             _deleted.Add(number);
@@ -276,14 +293,14 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     {
         var first = number << FrameBits;
         var isDone = false;
-        _purger.InTransaction(() =>
+        _purger.RunInTransaction(() =>
         {
-            isDone = _purger.Run(
-                "DELETE FROM frames WHERE place IN (SELECT place FROM frames WHERE place >= ? AND place < ? LIMIT ?)",
-                first, first + (1L << FrameBits), FramesPerPurge) < FramesPerPurge;
+            _purger.Cached("DELETE FROM frames WHERE place IN (SELECT place FROM frames WHERE place >= ? AND place < ? LIMIT ?)")
+                .Bind(first).Bind(first + (1L << FrameBits)).Bind(FramesPerPurge).Run();
+            isDone = _purger.Changes < FramesPerPurge;
             if (isDone)
             {
-                _purger.Run("DELETE FROM dead WHERE content = ?", number);
+                _purger.Cached("DELETE FROM dead WHERE content = ?").Bind(number).Run();
             }
         });
         if (isDone)
@@ -326,7 +343,8 @@ internal sealed class SqliteBlobProvider : IBlobProvider
             await provider.WriteAsync(
                 () =>
                 {
-                    if (provider._writer.Run("DELETE FROM dead WHERE content = ?", number) == 0)
+                    provider._writer.Cached("DELETE FROM dead WHERE content = ?").Bind(number).Run();
+                    if (provider._writer.Changes == 0)
                     {
                         throw new ProviderRefusalException(FaultKind.Absent, $"the upload of {name} is no longer active");
                     }
@@ -342,7 +360,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
             await provider.WriteAsync(
                 () =>
                 {
-                    if (provider._writer.First("SELECT count(*) FROM objects WHERE content = ?", row => row.Number(0), number) == 0)
+                    if (provider._writer.Cached("SELECT count(*) FROM objects WHERE content = ?").Bind(number).First(row => row.Int64(0)) == 0)
                     {
                         provider.Forget(number);
                     }

@@ -27,7 +27,6 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("objects/packs")]
     [InlineData("objects/.tmp/planted")]
     [InlineData("lock")]
-    [InlineData("lock.holder")]
     [InlineData("reserve")]
     [InlineData("reserve.new")]
     [InlineData("metadata.db")]
@@ -48,7 +47,6 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("objects/store.lock")]
     [InlineData("objects/store.json.next")]
     [InlineData("lock")]
-    [InlineData("lock.holder")]
     [InlineData("reserve.new")]
     [InlineData("metadata.db")]
     [InlineData("metadata.db-wal")]
@@ -75,7 +73,7 @@ public sealed class PlantedFileTests : IDisposable
             }
         }
 
-        await File.WriteAllTextAsync(Path.Combine(Data, "lock.holder"), Precious, Token);
+        await File.WriteAllTextAsync(Path.Combine(Data, "lock"), Precious, Token);
         await File.WriteAllTextAsync(Path.Combine(Data, "reserve.new"), Precious, Token);
         (await StartAndUseAsync()).ShouldBeTrue();
         Directory.EnumerateFiles(Path.Combine(Data, "objects", ".tmp")).ShouldBeEmpty();

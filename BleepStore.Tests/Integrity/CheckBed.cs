@@ -121,7 +121,7 @@ internal sealed class CheckBed : IDisposable
     /// <summary>Names and digests of all files but the locks, which name their last holder.</summary>
     public string[] Snapshot(string? directory = null)
         => [.. Directory.GetFileSystemEntries(directory ?? Data, "*", SearchOption.AllDirectories)
-            .Where(path => Path.GetFileName(path) is not ("lock" or "lock.holder" or "store.lock" or "metadata.db-shm"))
+            .Where(path => Path.GetFileName(path) is not ("lock" or "store.lock" or "metadata.db-shm"))
             .Order(StringComparer.Ordinal)
             .Select(path => File.Exists(path) ? $"{path} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path)))}" : path)];
 

@@ -91,7 +91,7 @@ public sealed class SqliteJournalTests
         }
 
         SqliteJournal.IsNeededBy(path).ShouldBeTrue();
-        SqliteJournal.Exists(path).ShouldBeTrue("a database that asks for its journal keeps it");
+        SqliteDatabase.HasWal(path).ShouldBeTrue("a database that asks for its journal keeps it");
         using (var database = SqliteDatabase.Open(path, TimeSpan.Zero))
         {
             database.Execute("DROP TRIGGER full");

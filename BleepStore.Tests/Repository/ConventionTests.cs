@@ -12,8 +12,9 @@ public sealed class ConventionTests
     private const int MaxLines = 400;
 
     [Theory]
-    [InlineData("BleepStore.Metadata")]
-    [InlineData("BleepStore.Storage")]
+    [InlineData("BleepStore.Common")]
+    [InlineData("BleepStore.Metadata", "BleepStore.Common")]
+    [InlineData("BleepStore.Storage", "BleepStore.Common")]
     [InlineData("BleepStore.ServiceDefaults")]
     [InlineData("BleepStore.Cluster", "BleepStore.Metadata", "BleepStore.Storage")]
     [InlineData("BleepStore.Events", "BleepStore.Metadata")]

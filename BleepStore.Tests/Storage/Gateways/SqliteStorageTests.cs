@@ -52,10 +52,10 @@ public sealed class SqliteStorageTests : ObjectStorageContract
         var changed = await Storage.WriteAsync(Address(), new TestSource(200_000), 200_000, Token);
         var cut = await Storage.WriteAsync(Address(), new TestSource(200_000), 200_000, Token);
         await Storage.DisposeAsync();
-        using (var database = SqliteConnection.Open(Database, ""))
+        using (var database = SqliteDatabase.Open(Database, TimeSpan.FromSeconds(10)))
         {
-            database.Run("UPDATE frames SET bytes = CAST(zeroblob(length(bytes)) AS BLOB) WHERE place = (SELECT content << 26 FROM objects WHERE name = ?) + 1", changed.Id.ToString());
-            database.Run("DELETE FROM frames WHERE place = (SELECT content << 26 FROM objects WHERE name = ?) + 2", cut.Id.ToString());
+            database.Cached("UPDATE frames SET bytes = CAST(zeroblob(length(bytes)) AS BLOB) WHERE place = (SELECT content << 26 FROM objects WHERE name = ?) + 1").Bind(changed.Id.ToString()).Run();
+            database.Cached("DELETE FROM frames WHERE place = (SELECT content << 26 FROM objects WHERE name = ?) + 2").Bind(cut.Id.ToString()).Run();
         }
 
         await using var again = await OpenAsync();
@@ -117,7 +117,7 @@ public sealed class SqliteStorageTests : ObjectStorageContract
 
     private long Count(string sql)
     {
-        using var database = SqliteConnection.Open(Database, "");
-        return database.First(sql, row => row.Number(0));
+        using var database = SqliteDatabase.Open(Database, TimeSpan.FromSeconds(10));
+        return database.Cached(sql).First(row => row.Int64(0));
     }
 }

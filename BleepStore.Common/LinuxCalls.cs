@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace BleepStore.Storage.FileSystem;
+namespace BleepStore.Common;
 
 /// <summary>System calls that .NET does not expose, for 64-bit Linux with glibc or musl. Methods that return an int return 0 or errno.</summary>
 internal static partial class LinuxCalls
@@ -60,6 +60,13 @@ internal static partial class LinuxCalls
                 return new SafeFileHandle(descriptor, ownsHandle: true);
             }
         }
+    }
+
+    /// <summary>Converts errno to the exception type that .NET would throw for it.</summary>
+    public static Exception ToException(int error, string action, string path)
+    {
+        var message = $"Could not {action} {path}: {Marshal.GetPInvokeErrorMessage(error)}";
+        return error is AccessDenied or NotPermitted or ReadOnlyFileSystem ? new UnauthorizedAccessException(message) : new IOException(message, error);
     }
 
     public static int SyncData(SafeFileHandle file) => Retry(file, static handle => SyncDataCore(handle));

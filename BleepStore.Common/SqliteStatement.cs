@@ -1,16 +1,14 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using System.Text;
-using BleepStore.Metadata.Listing;
 using SQLitePCL;
 
-namespace BleepStore.Metadata.Sqlite;
+namespace BleepStore.Common;
 
 /// <summary>A prepared statement: bind its parameters in order, then run or step it, then reset it.</summary>
 internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDisposable
 {
-    // Names and keys are S3's: valid Unicode. Anything else is a bug that must not merge two keys into one.
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    /// <summary>Throws on invalid Unicode, because replacement characters could merge two distinct keys.</summary>
+    public static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private sqlite3_stmt? _handle;
     private int _bound;
@@ -31,7 +29,7 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
 
         if (value.Length == 0)
         {
-            // An empty span has no address, and SQLite takes no address for NULL.
+            // An empty span has a null pointer, which SQLite would bind as NULL.
             database.Check(raw.sqlite3_bind_text(Handle, ++_bound, ""));
             return this;
         }
@@ -49,38 +47,7 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
         return this;
     }
 
-    /// <summary>Binds the 16 bytes of a blob id, big-endian, so that rows are ordered like ids.</summary>
-    public SqliteStatement BindId(UInt128 blobId)
-    {
-        Span<byte> bytes = stackalloc byte[16];
-        BinaryPrimitives.WriteUInt128BigEndian(bytes, blobId);
-        return Bind(bytes);
-    }
-
-    /// <summary>Binds the UTF-8 bytes of an object key.</summary>
-    public SqliteStatement BindKey(string key) => BindKey(KeyBound.At(key));
-
-    /// <summary>Binds the smallest bytes that a key at or past the bound can have.</summary>
-    public SqliteStatement BindKey(KeyBound bound)
-    {
-        var rented = ArrayPool<byte>.Shared.Rent(Utf8.GetMaxByteCount(bound.Key.Length) + 1);
-        var length = Utf8.GetBytes(bound.Key, rented);
-        if (bound.Kind == KeyBoundKind.After)
-        {
-            rented[length++] = 0;
-        }
-        else if (bound.Kind == KeyBoundKind.PastPrefix)
-        {
-            // UTF-8 has no byte 0xFF, so the last one can always be raised.
-            rented[length - 1]++;
-        }
-
-        Bind(rented.AsSpan(0, length));
-        ArrayPool<byte>.Shared.Return(rented);
-        return this;
-    }
-
-    /// <summary>Runs a statement without rows.</summary>
+    /// <summary>Runs the statement to completion and resets it.</summary>
     public void Run()
     {
         try
@@ -107,7 +74,7 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
         };
     }
 
-    /// <summary>The first row as <paramref name="read"/> makes it, or the default; ends the read.</summary>
+    /// <summary>Reads the first row, or returns the default value if there is none, and resets the statement.</summary>
     public T? First<T>(Func<SqliteStatement, T> read)
     {
         try
@@ -120,7 +87,7 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
         }
     }
 
-    /// <summary>Up to <paramref name="limit"/> rows; ends the read.</summary>
+    /// <summary>Reads up to <paramref name="limit"/> rows and resets the statement.</summary>
     public List<T> All<T>(int limit, Func<SqliteStatement, T> read)
     {
         var rows = new List<T>();
@@ -139,7 +106,7 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
         return rows;
     }
 
-    /// <summary>Ends the read and makes the parameters free again. What a failed step reports here was already thrown.</summary>
+    /// <summary>Prepares the statement for reuse. The result code is ignored because it repeats the error that a failed step has already thrown.</summary>
     public void Reset()
     {
         _bound = 0;
@@ -159,10 +126,6 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
     public ReadOnlySpan<byte> Bytes(int column) => raw.sqlite3_column_blob(Handle, column);
 
     public string Text(int column) => Encoding.UTF8.GetString(Bytes(column));
-
-    public UInt128 BlobId(int column)
-        => Bytes(column) is { Length: 16 } id ? BinaryPrimitives.ReadUInt128BigEndian(id)
-            : throw new MetadataFormatException("A metadata row is damaged: its blob id is none.");
 
     public void Dispose() => _handle?.Dispose();
 

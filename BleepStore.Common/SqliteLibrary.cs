@@ -2,9 +2,9 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using SQLitePCL;
 
-namespace BleepStore.Metadata.Sqlite;
+namespace BleepStore.Common;
 
-/// <summary>Loads the native SQLite once: the newer one of the system's and that of the package.</summary>
+/// <summary>Loads native SQLite once per process, choosing the newer of the system library and the bundled one.</summary>
 internal static class SqliteLibrary
 {
     private const string BundledName = "e_sqlite3";
@@ -14,7 +14,7 @@ internal static class SqliteLibrary
 
     private static readonly Lazy<string> Loaded = new(Load);
 
-    /// <summary>The linked version and where it came from, e.g. <c>3.40.1 (system)</c>.</summary>
+    /// <summary>The loaded version and its source, such as <c>3.40.1 (system)</c>.</summary>
     public static string Version => Loaded.Value;
 
     private static string Load()
@@ -31,17 +31,17 @@ internal static class SqliteLibrary
         raw.SetProvider(new SQLite3Provider_e_sqlite3());
         raw.FreezeProvider();
 
-        // The library's own count of its memory takes a lock that all connections share at every allocation; nobody reads it.
+        // Memory statistics are unused and take a global lock on every allocation.
         raw.sqlite3_config(raw.SQLITE_CONFIG_MEMSTATUS, 0);
         var version = raw.sqlite3_libversion().utf8_to_string();
         return $"{version} ({source})";
     }
 
-    // What is loaded once stays, and is what the runtime finds by itself where nothing newer is.
+    // The bundled library stays loaded; the runtime falls back to it if the system library is older.
     private static int VersionOfBundled(Assembly assembly, DllImportSearchPath? searchPath)
         => NativeLibrary.TryLoad(BundledName, assembly, searchPath, out var handle) ? VersionOf(handle) : 0;
 
-    /// <summary>The system's library; 0 where there is none that is as new as the other. A distribution mends its own without another number.</summary>
+    /// <summary>Loads the system library, or returns 0 if it is missing or older. It wins a tie because distributions backport fixes.</summary>
     private static nint LoadSystem(int bundledVersion)
     {
         foreach (var name in SystemNames)

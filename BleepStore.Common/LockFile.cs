@@ -1,0 +1,94 @@
+using System.Buffers.Text;
+using Microsoft.Win32.SafeHandles;
+
+namespace BleepStore.Common;
+
+/// <summary>An exclusive lock on a file that records the holder's process ID for error messages.</summary>
+/// <remarks>The kernel releases the lock when the process exits, so a crash needs no cleanup. The file is never deleted.</remarks>
+internal sealed class LockFile : IDisposable
+{
+    private readonly SafeFileHandle _handle;
+
+    private LockFile(SafeFileHandle handle) => _handle = handle;
+
+    /// <summary>Takes the lock, creating the file if needed. Returns null if the lock is already held.</summary>
+    /// <param name="holder">The ID of the process that already holds the lock, if known.</param>
+    public static LockFile? TryAcquire(string path, out int? holder)
+    {
+        var acquired = OperatingSystem.IsLinux() ? TryFlock(path, out holder) : TryOpenExclusively(path, out holder);
+        try
+        {
+            acquired?.WriteHolder();
+            return acquired;
+        }
+        catch
+        {
+            acquired?.Dispose();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        // Unlock explicitly: a forked child shares the descriptor, and would hold the lock until it calls exec.
+        if (OperatingSystem.IsLinux() && !_handle.IsClosed)
+        {
+            _ = LinuxCalls.Unlock(_handle);
+        }
+
+        _handle.Dispose();
+    }
+
+    private static LockFile? TryFlock(string path, out int? holder)
+    {
+        holder = null;
+        var handle = LinuxCalls.Open(path, LinuxCalls.ReadWrite | LinuxCalls.Create | LinuxCalls.NoFollow, out var error);
+        error = error == 0 ? LinuxCalls.Lock(handle) : error;
+        if (error == 0)
+        {
+            return new LockFile(handle);
+        }
+
+        using (handle)
+        {
+            holder = error == LinuxCalls.WouldBlock ? ReadHolder(handle) : throw LinuxCalls.ToException(error, "lock", path);
+            return null;
+        }
+    }
+
+    private static LockFile? TryOpenExclusively(string path, out int? holder)
+    {
+        holder = null;
+        try
+        {
+            // On Unix, only FileShare.None takes an exclusive lock, and it also prevents .NET from reading the holder.
+            return new LockFile(File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None));
+        }
+        catch (IOException) when (File.Exists(path))
+        {
+            if (OperatingSystem.IsWindows())
+            {
+                using var reader = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+                holder = ReadHolder(reader);
+            }
+
+            return null;
+        }
+    }
+
+    private static int? ReadHolder(SafeFileHandle handle)
+    {
+        Span<byte> text = stackalloc byte[16];
+        var read = RandomAccess.Read(handle, text, 0);
+        return Utf8Parser.TryParse(text[..read], out int holder, out _) ? holder : null;
+    }
+
+    private void WriteHolder()
+    {
+        Span<byte> text = stackalloc byte[16];
+        Utf8Formatter.TryFormat(Environment.ProcessId, text, out var length);
+        text[length++] = (byte)'\n';
+        RandomAccess.SetLength(_handle, 0);
+        RandomAccess.Write(_handle, text[..length], 0);
+    }
+}

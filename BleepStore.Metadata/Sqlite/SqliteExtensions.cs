@@ -1,0 +1,53 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using BleepStore.Metadata.Listing;
+
+namespace BleepStore.Metadata.Sqlite;
+
+/// <summary>Converts between metadata types and SQLite values and errors.</summary>
+internal static class SqliteExtensions
+{
+    /// <summary>Binds a blob ID as 16 big-endian bytes, so that rows sort by ID.</summary>
+    public static SqliteStatement BindId(this SqliteStatement statement, UInt128 blobId)
+    {
+        Span<byte> bytes = stackalloc byte[16];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, blobId);
+        return statement.Bind(bytes);
+    }
+
+    /// <summary>Binds an object key as UTF-8 bytes.</summary>
+    public static SqliteStatement BindKey(this SqliteStatement statement, string key) => statement.BindKey(KeyBound.At(key));
+
+    /// <summary>Binds the smallest byte string that satisfies a lower bound.</summary>
+    public static SqliteStatement BindKey(this SqliteStatement statement, KeyBound bound)
+    {
+        var rented = ArrayPool<byte>.Shared.Rent(SqliteStatement.Utf8.GetMaxByteCount(bound.Key.Length) + 1);
+        var length = SqliteStatement.Utf8.GetBytes(bound.Key, rented);
+        if (bound.Kind == KeyBoundKind.After)
+        {
+            rented[length++] = 0;
+        }
+        else if (bound.Kind == KeyBoundKind.PastPrefix)
+        {
+            // UTF-8 never contains 0xFF, so incrementing the last byte cannot overflow.
+            rented[length - 1]++;
+        }
+
+        statement.Bind(rented.AsSpan(0, length));
+        ArrayPool<byte>.Shared.Return(rented);
+        return statement;
+    }
+
+    public static UInt128 BlobId(this SqliteStatement row, int column)
+        => row.Bytes(column) is { Length: 16 } id ? BinaryPrimitives.ReadUInt128BigEndian(id)
+            : throw new MetadataFormatException("A metadata row is damaged: its blob ID is invalid.");
+
+    /// <summary>Converts an error to the store's public exception for a command that was definitely not applied.</summary>
+    public static Exception ToPublic(this SqliteEngineException error)
+        => error.IsFull
+            ? new MetadataFullException("The metadata disk is full.", error)
+            : new MetadataUnavailableException(
+                error.IsDamage ? $"The metadata database is damaged ({error.Message})." : "The metadata could not be read or written.",
+                outcomeUnknown: false,
+                error);
+}
