@@ -3,16 +3,16 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// Keeps connections unambiguous for clients that ask before they send (<c>Expect: 100-continue</c>): an answer without a
-/// preceding 100 closes the connection, as the client is then free to send the body or not (RFC 9110, 10.1.1).
+/// Closes the connection when an <c>Expect: 100-continue</c> request gets a final response without a 100. The client may or may not send the body, so
+/// the connection cannot be reused (RFC 9110, section 10.1.1).
 /// </summary>
 /// <remarks>
-/// Kestrel would keep the connection and take the next request for the missing body. It also sends no 100 where the body is
-/// empty; botocore then remembers the status line and reads the next answer on that connection wrongly, until its time-out.
+/// Kestrel would keep the connection open and read the next request as the missing body. It also omits the 100 for an empty body, which makes
+/// botocore misread the next response and time out.
 /// </remarks>
 internal static class ExpectContinue
 {
-    /// <summary>To be called before anything reads the body.</summary>
+    /// <summary>Call before reading the request body.</summary>
     public static void Guard(HttpContext context)
     {
         if (!HttpProtocol.IsHttp11(context.Request.Protocol)
@@ -35,7 +35,7 @@ internal static class ExpectContinue
         }, (context, body));
     }
 
-    /// <summary>The request's body, which knows whether it was asked for: the first read is what makes Kestrel send the 100.</summary>
+    /// <summary>Tracks whether the body was read. Kestrel sends the 100 response on the first read.</summary>
     private sealed class WatchedBody(Stream inner) : ForwardStream
     {
         public bool WasRead { get; private set; }

@@ -6,8 +6,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Local;
 
 /// <summary>
-/// Rows in memory, kept by a journal that people can read and compare: a line for each commit, synced before its answer. Each start writes the rows anew to
-/// another file that takes the journal's place, so that nothing is relied on that another process may not have brought to the disk.
+/// Keeps rows in memory and persists them in a human-readable journal. Each commit is one line, synced before it is acknowledged. The journal is
+/// rewritten at startup, so the store never relies on data that a previous process may have failed to sync.
 /// </summary>
 internal sealed class LocalRowStore : IRowStore
 {
@@ -24,10 +24,10 @@ internal sealed class LocalRowStore : IRowStore
     private long _lengthWhenNew;
     private Exception? _failure;
 
-    /// <summary>Reads the journal, and writes it anew without what no longer counts.</summary>
-    /// <param name="directory">Where the journal lies; locked for this process.</param>
-    /// <param name="fatal">Called once with one line when only a restart can tell what is stored.</param>
-    /// <exception cref="MetadataFormatException">The journal is damaged, or a newer release wrote it.</exception>
+    /// <summary>Loads and compacts the journal.</summary>
+    /// <param name="directory">The journal directory, which is locked exclusively.</param>
+    /// <param name="fatal">Called once with an error message when durability is lost and the process must restart.</param>
+    /// <exception cref="MetadataFormatException">The journal is corrupt or from a newer release.</exception>
     public LocalRowStore(string directory, Action<string> fatal)
     {
         _fatal = fatal;
@@ -96,7 +96,7 @@ internal sealed class LocalRowStore : IRowStore
                 rows = change.Value is { } value ? rows.With(key, value) : rows.Without(key);
             }
 
-#pragma warning disable CA2000 // It holds nothing that has to be disposed of.
+#pragma warning disable CA2000 // State has no resources to dispose.
             Volatile.Write(ref _state, new State(head, rows));
 #pragma warning restore CA2000
             CompactWhenDue();
@@ -113,7 +113,7 @@ internal sealed class LocalRowStore : IRowStore
     }
 
     private State Read()
-        => _failure is { } failure ? throw new RowStoreException(RowStoreFault.Refused, "The journal of the metadata could not be written.", failure) : Volatile.Read(ref _state);
+        => _failure is { } failure ? throw new RowStoreException(RowStoreFault.Refused, "Failed to write the metadata journal.", failure) : Volatile.Read(ref _state);
 
     private void Append(ReadOnlyMemory<byte> line)
     {
@@ -126,7 +126,7 @@ internal sealed class LocalRowStore : IRowStore
         catch (IOException e) when (FileCalls.IsFull(e))
         {
             _journal.SetLength(end);
-            throw new RowStoreException(RowStoreFault.Full, "There is no room for more metadata.", e);
+            throw new RowStoreException(RowStoreFault.Full, "Not enough free space to write metadata.", e);
         }
         catch (IOException e)
         {
@@ -147,7 +147,7 @@ internal sealed class LocalRowStore : IRowStore
     {
         _failure = e;
         _fatal($"Metadata could not be made durable ({e.Message})");
-        return new RowStoreException(RowStoreFault.Unknown, "The journal of the metadata could not be written.", e);
+        return new RowStoreException(RowStoreFault.Unknown, "Failed to write the metadata journal.", e);
     }
 
     private void CompactWhenDue()
@@ -165,19 +165,19 @@ internal sealed class LocalRowStore : IRowStore
         }
         catch (IOException)
         {
-            // The journal is as it was, and is tried again when it has grown.
+            // Keep the existing journal and retry after it grows further.
             _lengthWhenNew = _journal.Length;
         }
     }
 
-    /// <summary>Writes all rows to a new file in the journal's place.</summary>
+    /// <summary>Replaces the journal with a new file that contains all current rows.</summary>
     private FileStream Compact()
     {
         var path = _path + ".new";
         var file = DirectoryLock.CreatePrivate(path, FileShare.Read);
         try
         {
-            // The last line tells that the file is whole: it has the head's version.
+            // Only the last line carries the head version, which marks the file as complete.
             var (head, rows) = (_state.Head, _state.Rows);
             for (var next = 0; head is not null && next < rows.Count; next += RowsPerLine)
             {
@@ -214,10 +214,10 @@ internal sealed class LocalRowStore : IRowStore
         {
             if (JournalLine.Read(writer, line) is not { } read)
             {
-                // A commit whose line is torn was never answered; whatever follows it was, so then the file is damaged.
+                // A torn final line is an unacknowledged commit. An invalid line anywhere else is corruption.
                 if (lines.Next() is not null)
                 {
-                    throw new MetadataFormatException($"Line {lines.Number - 1} of {_path} is damaged: restore the file from a backup, or correct what was changed by hand.");
+                    throw new MetadataFormatException($"Line {lines.Number - 1} of {_path} is corrupt. Restore the file from a backup or undo any manual edits.");
                 }
 
                 break;
@@ -233,7 +233,7 @@ internal sealed class LocalRowStore : IRowStore
         _state = new State(head, rows);
     }
 
-    /// <summary>All rows at one moment.</summary>
+    /// <summary>An immutable snapshot of all rows.</summary>
     private sealed record State(HeadRow? Head, OrderedMap<RowKey, ReadOnlyMemory<byte>> Rows) : IRowReader
     {
         public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ValueTask.FromResult(Head);

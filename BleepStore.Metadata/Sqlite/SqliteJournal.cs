@@ -3,16 +3,14 @@ using SQLitePCL;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>
-/// The file beside the database in which commits live until they are folded into it: makes sure that it is there, and that the disk holds what it shows.
-/// </summary>
+/// <summary>Detects a missing write-ahead log (WAL) and makes the WAL durable after a crash.</summary>
 /// <remarks>
-/// A copy of the database alone looks like a store, only older or empty. So the database file itself says that it needs its journal: the row that says
-/// so is folded with everything else, and the next commit, which stays in the journal, takes it back. Whoever has the journal, or folds all of it,
-/// with whatever program, sees a row that asks for nothing.
+/// A database copied without its WAL looks valid but is stale or empty. To detect this, a "WAL needed" flag is set before each checkpoint and cleared
+/// by the next commit, which stays in the WAL. The flag therefore appears set only if the main file is read without its WAL. A full checkpoint by any
+/// program clears it.
 /// </remarks>
-/// <param name="database">The connection that writes.</param>
-/// <param name="isMarked">True when the database file asks for its journal: the commit that took that back may be lost.</param>
+/// <param name="database">The writer connection.</param>
+/// <param name="isMarked">Whether the flag is set in the main file. The commit that cleared it may have been lost.</param>
 internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
 {
     /// <summary>SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE.</summary>
@@ -20,7 +18,7 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
 
     private bool _isMarked = isMarked;
 
-    /// <summary>True when the database file, read alone, says that it needs its journal.</summary>
+    /// <summary>Returns whether the "WAL needed" flag is set in the main file.</summary>
     public static bool IsNeededBy(string path)
     {
         if (new FileInfo(path) is not { Exists: true, Length: > 0, LinkTarget: null })
@@ -35,28 +33,24 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
         }
         catch (SqliteEngineException)
         {
-            // An older format, a checkpoint that was not finished, or no database of ours: whoever opens it finds out.
+            // An older format, an interrupted checkpoint or a foreign file. The normal open handles each case.
             return false;
         }
     }
 
-    /// <summary>Returns when a database is whole, or none.</summary>
-    /// <exception cref="MetadataFormatException">Its journal is missing.</exception>
+    /// <summary>Throws if the database needs a WAL that is missing.</summary>
+    /// <exception cref="MetadataFormatException">The WAL is missing.</exception>
     public static void CheckPresent(string path)
     {
         if (!SqliteDatabase.HasWal(path) && IsNeededBy(path))
         {
             throw new MetadataFormatException(
-                $"{path} is without its journal {PathOf(path)}, which holds the latest commits: copy both files while the server is stopped, or use bleepstore backup.");
+                $"{path} is missing its write-ahead log {PathOf(path)}, which holds the latest commits. Copy both files while the server is stopped, or use bleepstore backup.");
         }
     }
 
-    /// <summary>
-    /// After a process that did not close the store: makes what can be read of the journal durable, and forgets what cannot be trusted of the database.
-    /// </summary>
-    /// <remarks>
-    /// The journal still holds every page of a checkpoint that failed or was killed, so that the next one writes them again.
-    /// </remarks>
+    /// <summary>After an unclean shutdown, makes the WAL durable and evicts the main file from the page cache.</summary>
+    /// <remarks>The WAL still contains all pages from a failed or interrupted checkpoint, so the next checkpoint rewrites them.</remarks>
     public static void MakeTrue(string path)
     {
         if (!SqliteDatabase.HasWal(path))
@@ -71,12 +65,12 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
         }
         catch (IOException error) when (FileCalls.IsFull(error))
         {
-            // No room for a copy: then what the disk holds is in force. What it lacks was never acknowledged.
+            // There is no space for a copy, so use the on-disk content. Anything missing from it was never acknowledged.
             InheritedFile.Forget(PathOf(path));
         }
     }
 
-    /// <summary>Says whether the database needs its journal. Without a sync of its own: the next checkpoint or commit has one.</summary>
+    /// <summary>Sets or clears the "WAL needed" flag. The next checkpoint or commit syncs the change.</summary>
     public void Mark(bool isNeeded)
     {
         _isMarked |= isNeeded;
@@ -88,7 +82,7 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
         }
         catch (SqliteEngineException error) when (error.IsFull)
         {
-            // Deletes and checkpoints go on without it.
+            // Deletes and checkpoints must still work on a full disk.
         }
         finally
         {
@@ -96,7 +90,7 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
         }
     }
 
-    /// <summary>Before the connection is closed, which removes the journal: a database that still asks for it keeps it.</summary>
+    /// <summary>Clears the flag before the connection closes. If that fails, prevents SQLite from deleting the WAL.</summary>
     public void Close()
     {
         try
@@ -108,7 +102,7 @@ internal sealed class SqliteJournal(SqliteDatabase database, bool isMarked)
         }
         catch (SqliteEngineException)
         {
-            // The disk fails, or the file has no such row yet.
+            // The disk failed, or the schema does not have the flag yet.
         }
 
         if (_isMarked)

@@ -9,9 +9,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>
-/// The engine <c>sqlite</c>: one file in journal mode WAL, one committer thread with group commit, and a pool of readers. Durable.
-/// </summary>
+/// <summary>The durable <c>sqlite</c> engine: one database in WAL mode, one writer thread with group commit, and a pool of readers.</summary>
 public sealed partial class SqliteMetadataStore : IMetadataStore
 {
     private static readonly TimeSpan ReaderBusyTimeout = TimeSpan.FromSeconds(5);
@@ -27,13 +25,10 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     private readonly SqliteReaders<SqliteQueries> _readers;
     private int _disposed;
 
-    /// <summary>Locks the directory, opens or makes the database and starts the committer.</summary>
-    /// <param name="options">Where, and the bounds.</param>
+    /// <summary>Locks the directory, opens or creates the database and starts the committer.</summary>
     /// <param name="crashPoint">Called at <c>commit.before</c> and <c>commit.after</c> of every transaction; for crash tests.</param>
-    /// <param name="fatal">
-    /// Called once with one line when only a restart can tell what was stored; by default ends the process at once.
-    /// </param>
-    /// <exception cref="MetadataFormatException">The file is foreign or was written by a newer release.</exception>
+    /// <param name="fatal">Called once with an error message when durability is lost. By default, terminates the process immediately.</param>
+    /// <exception cref="MetadataFormatException">The file is not a BleepStore database or is from a newer release.</exception>
     /// <exception cref="MetadataUnavailableException">Another process holds the directory, or the file cannot be read.</exception>
     public SqliteMetadataStore(SqliteMetadataOptions options, Action<string>? crashPoint = null, Action<string>? fatal = null)
     {
@@ -45,7 +40,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
             _readers = new SqliteReaders<SqliteQueries>(_path, static database => new SqliteQueries(database), options.IsReadOnly);
             if (options.IsReadOnly)
             {
-                // Nobody commits: the queue is closed from the start, and there is no reserve to keep.
+                // Read-only mode needs no command queue or space reserve.
                 _reserve = new SpaceReserve(Path.GetFullPath(options.Path), sizeBytes: 0, options.MeasureFreeBytes);
                 _queue = new CommandQueue(limit: 0, bytesLimit: 0);
                 _queue.Close(MetadataUnavailableException.ReadOnly());
@@ -79,7 +74,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
         }
     }
 
-    /// <summary>The linked SQLite and where it came from, for the log.</summary>
+    /// <summary>The SQLite version and whether it is the system or bundled library, for logging.</summary>
     public static string LibraryVersion => SqliteLibrary.Version;
 
     /// <inheritdoc/>
@@ -100,7 +95,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     /// <inheritdoc/>
     public int MaxInlineBytes => 64 << 10;
 
-    /// <summary>True while the reserve is given up: only commands that free bytes run.</summary>
+    /// <summary>Whether the space reserve is released. In this state, only commands that free space can run.</summary>
     public bool IsOutOfSpace => _reserve.IsMissing;
 
     /// <inheritdoc/>
@@ -317,7 +312,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
         TArgument argument, Func<SqliteQueries, TArgument, TResult> read, CancellationToken cancellationToken)
         => _readers.ReadAsync(argument, read, cancellationToken);
 
-    // The shared index of the journal is made anew after a loss of power, which needs room on a disk that may have none.
+    // SQLite rebuilds the WAL index after a power loss. On a full disk, release the reserve to make that possible.
     private SqliteWriter OpenWriter(SqliteMetadataOptions options)
     {
         try
@@ -335,7 +330,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
         Console.Error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"fatal: {line}"));
         Console.Error.Flush();
 
-        // Not Environment.Exit: a handler that waits for the committer would wait for ever, and there is nothing left to do in order.
+        // Environment.Exit could deadlock on a shutdown handler that waits for the committer.
         using var process = Process.GetCurrentProcess();
         process.Kill();
     }

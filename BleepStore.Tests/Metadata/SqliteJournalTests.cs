@@ -28,7 +28,7 @@ public sealed class SqliteJournalTests
         foreach (var isReadOnly in new[] { true, false })
         {
             var options = new SqliteMetadataOptions { Path = copy.Path, ReserveBytes = 0, IsReadOnly = isReadOnly };
-            Should.Throw<MetadataFormatException>(() => new SqliteMetadataStore(options)).Message.ShouldContain($"without its journal {Path.Combine(copy.Path, "metadata.db-wal")}");
+            Should.Throw<MetadataFormatException>(() => new SqliteMetadataStore(options)).Message.ShouldContain($"missing its write-ahead log {Path.Combine(copy.Path, "metadata.db-wal")}");
         }
 
         Copy(bed, copy, "metadata.db-wal");
