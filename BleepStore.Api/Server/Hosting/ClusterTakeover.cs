@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Maintenance.Moving;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.RootKeys;
@@ -104,7 +106,20 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         foreach (var boot in (await _store.ListBootsAsync(node: 0, cancellationToken)).OrderBy(boot => boot.Boot))
         {
             await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = 0, RootHighestBoot = boot.Boot - 1 }, cancellationToken);
+            if (boot.Swept)
+            {
+                await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = 0, Boot = boot.Boot }, cancellationToken);
+            }
+            else
+            {
+                await (await NodeBoot.ReadAsync(_store, boot.Node, boot.Boot, cancellationToken)).SaveAsync(metadata, environment.Time.GetUtcNow(), cancellationToken);
+            }
         }
+
+        var ledger = await _store.FindPropertyAsync(OwnershipLedger.Property, cancellationToken);
+        var present = await metadata.FindPropertyAsync(OwnershipLedger.Property, cancellationToken);
+        await metadata.ExecuteAsync(
+            new UpdateProperty { Time = environment.Time.GetUtcNow(), Name = OwnershipLedger.Property, Expected = present, Value = ledger }, cancellationToken);
     }
 
     /// <summary>Copies each packed blob to its own file.</summary>
