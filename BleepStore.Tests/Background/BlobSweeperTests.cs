@@ -66,13 +66,28 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
         }
     }
 
-    private BlobSweeper SweeperOf(uint boot, IObjectStorage? storage = null) => new(
+    [Fact]
+    public async Task An_orphan_is_deleted_seven_days_after_it_was_first_found()
+    {
+        var time = new FakeTimeProvider();
+        var boot = (await fixture.Host.Metadata.ListBootsAsync(0, Token))[^1].Boot;
+        var orphan = await WriteAsync(0, boot, 3_000_000);
+        await fixture.Host.Metadata.ExecuteAsync(new StartBoot { Time = time.GetUtcNow(), Node = 0, RootHighestBoot = 0 }, Token);
+        for (var day = 0; day <= 7; day++)
+        {
+            await SweeperOf(boot + 1, settings: DeletionSettings.Default, time: time).SweepAsync(Token);
+            (await IsThereAsync(orphan)).ShouldBe(day < 7);
+            time.Advance(TimeSpan.FromDays(1));
+        }
+    }
+
+    private BlobSweeper SweeperOf(uint boot, IObjectStorage? storage = null, DeletionSettings? settings = null, TimeProvider? time = null) => new(
         fixture.Host.Metadata,
         storage ?? fixture.Host.Storage,
         new NodeBoot(0, boot),
         StorageOwnership.Untracked(fixture.Host.Metadata),
-        DeletionSettings.Default with { Quarantine = TimeSpan.Zero },
-        TimeProvider.System,
+        settings ?? DeletionSettings.Default with { Quarantine = TimeSpan.Zero },
+        time ?? TimeProvider.System,
         NullLogger<BlobSweeper>.Instance);
 
     private ValueTask<StoredBlob> WriteAsync(uint node, uint boot, ulong sequence) => fixture.Host.Storage.WriteAsync(

@@ -173,13 +173,7 @@ public sealed class BackupWorkTests : IAsyncLifetime
     private async Task CollectAsync()
     {
         // What was found held has its turn again after a while.
-        var collector = new GarbageCollector(
-            _server.Services.GetRequiredService<IMetadataStore>(),
-            _server.Services.GetRequiredService<IObjectStorage>(),
-            _server.Services.GetRequiredService<ReaderRegistry>(),
-            _server.Services.GetRequiredService<ICrashPoints>(),
-            TimeProvider.System,
-            NullLogger<GarbageCollector>.Instance);
+        var collector = ActivatorUtilities.CreateInstance<GarbageCollector>(_server.Services);
         while (await collector.CollectBatchAsync(Token))
         {
         }

@@ -72,14 +72,14 @@ public sealed class OneStoreTests
         Directory.Delete(metadata, recursive: true);
         Copy(backup, Directory.CreateDirectory(metadata).FullName);
         await bed.RestartAsync(Token);
-        await LogsAsync(bed.Server, "Nothing is swept");
+        await LogsAsync(bed.Server, "Storage ownership mismatch");
         await bed.VerifyAsync(Token);
         for (var start = 0; start < 2; start++)
         {
             await bed.Server.KillAsync(Token);
             var lines = bed.Server.Log.Lines.Count;
             await bed.RestartAsync(Token);
-            await LogsAsync(bed.Server, "Swept ", lines);
+            await LogsAsync(bed.Server, "Storage ownership mismatch", lines);
             BlobsOf(bed).ShouldBe(blobs);
         }
 

@@ -51,7 +51,7 @@ public sealed class FsckTests : IDisposable
     }
 
     [Fact]
-    public async Task An_orphan_of_an_earlier_boot_is_litter_and_repaired()
+    public async Task An_orphan_is_reported_but_not_deleted_by_a_repair()
     {
         var kept = await _bed.ServeOneObjectAsync();
         var orphan = await _bed.AddOrphanAsync(boot: 1);
@@ -59,27 +59,8 @@ public sealed class FsckTests : IDisposable
         found.ShouldFind("blob-orphan", blob: CheckBed.BlobOf(orphan))["damage"]!.GetValue<bool>().ShouldBeFalse();
         found.Summary["orphans"]!.GetValue<int>().ShouldBe(1);
         File.Exists(orphan).ShouldBeTrue();
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-orphan", blob: CheckBed.BlobOf(orphan))["repaired"]!.GetValue<bool>().ShouldBeTrue();
-        _bed.BlobFiles().ShouldBe([kept]);
-        (await _bed.CheckAsync("fsck")).ShouldBeClean();
-    }
-
-    [Fact]
-    public async Task An_orphan_of_an_unknown_or_swept_boot_is_kept()
-    {
-        await _bed.ServeOneObjectAsync();
-        await _bed.ServeAsync(async client =>
-        {
-            // The second start sweeps the first boot.
-            await client.ListBucketsAsync(Token);
-        });
-        _bed.ExecuteSql("UPDATE boots SET swept = 1 WHERE boot = 1");
-        string[] orphans = [await _bed.AddOrphanAsync(boot: 1), await _bed.AddOrphanAsync(boot: 77)];
-        var repaired = await _bed.CheckAsync("fsck", "--repair");
-        repaired.ExitCode.ShouldBe(ExitCodes.Success);
-        repaired.Kinds.ShouldBe(["blob-orphan", "blob-orphan"]);
-        repaired.Findings.ShouldAllBe(finding => finding["detail"]!.GetValue<string>().Contains("kept", StringComparison.Ordinal));
-        orphans.ShouldAllBe(orphan => File.Exists(orphan));
+        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-orphan", blob: CheckBed.BlobOf(orphan))["repaired"]!.GetValue<bool>().ShouldBeFalse();
+        _bed.BlobFiles().ShouldBe([kept, orphan], ignoreOrder: true);
     }
 
     [Fact]
@@ -91,8 +72,9 @@ public sealed class FsckTests : IDisposable
         await File.WriteAllBytesAsync(_bed.Database, backup, Token);
         var files = _bed.BlobFiles();
         files.Length.ShouldBe(2);
-        var repaired = await _bed.CheckAsync("fsck", "--repair");
-        repaired.ShouldFind("blob-orphan", blob: CheckBed.BlobOf(files[1]))["detail"]!.GetValue<string>().ShouldContain("older than the storage root");
+        var (_, output, errors) = await _bed.RunAsync("fsck", "--repair");
+        output.ShouldContain(Path.GetFileName(files[1]));
+        errors.ShouldContain("older than the storage");
         _bed.BlobFiles().ShouldBe(files);
     }
 

@@ -1,6 +1,7 @@
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.Server.CommandLine;
+using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Processes;
 
@@ -39,7 +40,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
 
         // What a kill between blob and command leaves: a copy that no row names.
         var some = (await BlobsAsync(prefix))[0];
-        await upstream.Server.Client.CopyObjectAsync(Blobs, some, Blobs, $"{prefix}{0:x8}{1:x8}{999_999:x16}", Token);
+        await upstream.Server.Client.CopyObjectAsync(Blobs, some, Blobs, $"{prefix}{UnusedIdNear(some[prefix.Length..])}", Token);
         await server.RestartAsync(Token);
         using var again = ProcessClient.Connect(server);
         for (var number = 0; number < 8; number++)
@@ -84,7 +85,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
         // What a kill between blob and command leaves: a version that no row names, which other programs would read.
         await server.KillAsync(Token);
         var orphan = new PutObjectRequest { BucketName = bucket, Key = $"{ProcessClient.Bucket}/small.txt", ContentBody = "lost" };
-        orphan.Metadata["bleepstore_blob"] = $"{0:x8}{1:x8}{999_999:x16}";
+        orphan.Metadata["bleepstore_blob"] = UnusedIdNear((await provider.GetObjectMetadataAsync(bucket, orphan.Key, Token)).Metadata["bleepstore_blob"]);
         var lost = (await provider.PutObjectAsync(orphan, Token)).VersionId;
         await server.RestartAsync(Token);
         while ((await provider.ListVersionsAsync(new ListVersionsRequest { BucketName = bucket }, Token)).Versions.Any(version => version.VersionId == lost))
@@ -164,11 +165,18 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
         using var answer = await http.PutAsync(new Uri(url), content, cancellationToken);
     }
 
+    private static string UnusedIdNear(string written)
+    {
+        BlobId.TryParse(written, out var id).ShouldBeTrue(written);
+        return new BlobId(id.Value + 999_999).ToString();
+    }
+
     private ServerProcessOptions OptionsFor(string prefix) => new() { Environment = EnvironmentFor(prefix) };
 
     private Dictionary<string, string?> EnvironmentFor(string prefix) => new()
     {
         ["BLEEPSTORE__STORAGE__BACKEND"] = "aws",
+        ["BLEEPSTORE__STORAGE__ORPHAN_QUARANTINE"] = "0",
         ["BLEEPSTORE__STORAGE__AWS__BUCKET"] = Blobs,
         ["BLEEPSTORE__STORAGE__AWS__PREFIX"] = prefix,
         ["BLEEPSTORE__STORAGE__AWS__ENDPOINT_URL"] = upstream.Server.Endpoint.ToString(),
@@ -182,7 +190,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
     private async Task<List<string>> BlobsAsync(string prefix)
         => [.. (await upstream.Server.Client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = Blobs, Prefix = prefix }, Token)).S3Objects
             .Select(item => item.Key)
-            .Where(key => !key.EndsWith("store.json", StringComparison.Ordinal))];
+            .Where(key => !key.EndsWith(".json", StringComparison.Ordinal))];
 
     private async Task<(int ExitCode, string Output)> CheckAsync(ServerProcess server, string prefix, string command)
     {

@@ -29,6 +29,16 @@ public abstract class ProviderContract : ObjectStorageContract
     }
 
     [Fact]
+    public async Task The_owner_file_can_be_replaced_and_is_not_listed_as_a_blob()
+    {
+        (await Gateway.OwnerFile.ReadAsync(Token)).ShouldBeNull();
+        await Gateway.OwnerFile.WriteAsync([1, 2, 3], Token);
+        await Gateway.OwnerFile.WriteAsync([4], Token);
+        (await Gateway.OwnerFile.ReadAsync(Token)).ShouldBe([4]);
+        (await Gateway.ListAsync(Token).ToListAsync(Token)).ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task Two_stores_that_begin_at_once_do_not_share_a_place()
     {
         var prefix = NewPrefix();

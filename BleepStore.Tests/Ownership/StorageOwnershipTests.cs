@@ -1,0 +1,145 @@
+using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Metadata.Commands;
+using BleepStore.Storage;
+using BleepStore.Tests.Background;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace BleepStore.Tests.Ownership;
+
+/// <summary>The token protocol under crashes, concurrent servers, and rollbacks.</summary>
+public sealed class StorageOwnershipTests : IAsyncLifetime
+{
+    private static readonly OwnershipSettings Local = new(new DatabaseIdentity("database", Path: null), "storage");
+
+    private readonly FakeOwnerFile _file = new();
+    private GarbageBed _store = null!;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync() => _store = await GarbageBed.CreateAsync();
+
+    public ValueTask DisposeAsync() => _store.DisposeAsync();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Any_number_of_crashes_during_renewal_is_not_a_mismatch(bool isWritten)
+    {
+        (_file.Fails, _file.LosesWrites) = (true, !isWritten);
+        for (var crash = 0; crash < 100; crash++)
+        {
+            await Should.ThrowAsync<IOException>(() => StartAsync(Local));
+        }
+
+        (await ReadLedgerAsync())!.Length.ShouldBeLessThan(2000);
+        (_file.Fails, _file.LosesWrites) = (false, false);
+        (await StartAsync(Local)).Mismatch.ShouldBeNull();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_previous_token_is_accepted_only_at_a_provider_where_writes_can_be_reordered(bool isRemote)
+    {
+        var ownership = await StartAsync(Local with { IsRemote = isRemote });
+        var previous = _file.Content;
+        await ownership.RenewAsync(Token);
+        _file.Content = previous;
+        (await ownership.VerifyAsync(Token)).ShouldBe(isRemote);
+    }
+
+    [Fact]
+    public async Task Stale_metadata_without_a_token_stays_a_mismatch_after_its_first_start()
+    {
+        (await StartAsync(Local with { HasUnknownBoots = true })).Mismatch.ShouldNotBeNull();
+        (await StartAsync(Local)).Mismatch.ShouldNotBeNull();
+        _file.Content.ShouldBeNull();
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("")]
+    [InlineData("{}")]
+    [InlineData("null")]
+    public async Task A_missing_or_corrupt_owner_file_needs_a_claim(string? content)
+    {
+        await StartAsync(Local);
+        _file.Content = content is null ? null : System.Text.Encoding.UTF8.GetBytes(content);
+        var ownership = await StartAsync(Local);
+        ownership.Mismatch.ShouldNotBeNull().ShouldContain("owner.json");
+        (await ownership.ClaimAsync(Token)).ShouldBeTrue();
+        (await StartAsync(Local)).Mismatch.ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_rollback_under_a_running_server_stops_the_next_batch_of_deletions()
+    {
+        var ownership = await StartAsync(Local);
+        var collector = new GarbageCollector(
+            _store.Metadata, _store.Storage, ownership, DeletionSettings.Default, _store.Readers, NoCrashPoints.Instance, _store.Time, NullLogger<GarbageCollector>.Instance);
+        await _store.PutAsync("key");
+        await _store.DeleteAsync("key");
+        await RenewAndRollBackAsync(ownership);
+        await GarbageBed.RunAsync(collector);
+        (await _store.BlobsAsync()).Length.ShouldBe(1);
+
+        await ownership.ClaimAsync(Token);
+        _store.Time.Advance(TimeSpan.FromMinutes(1));
+        await GarbageBed.RunAsync(collector);
+        (await _store.BlobsAsync()).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_cluster_accepts_an_outdated_disk_but_stops_deleting_when_any_disk_is_newer_than_the_metadata()
+    {
+        var leader = await StartAsync(Local with { ReplicaOf = "a" }, new FakeOwnerFile());
+        var follower = await StartAsync(Local with { ReplicaOf = "b" });
+        var outdated = _file.Content;
+        await follower.RenewAsync(Token);
+        _file.Content = outdated;
+        (await follower.VerifyAsync(Token)).ShouldBeTrue();
+
+        await RenewAndRollBackAsync(follower);
+        (await follower.VerifyAsync(Token)).ShouldBeFalse();
+        (await leader.VerifyAsync(Token)).ShouldBeFalse();
+
+        (await leader.ClaimAsync(Token)).ShouldBeTrue();
+        (await follower.VerifyAsync(Token)).ShouldBeTrue();
+    }
+
+    private async Task<StorageOwnership> StartAsync(OwnershipSettings settings, FakeOwnerFile? file = null)
+    {
+        var ownership = new StorageOwnership(_store.Metadata, file ?? _file, settings, _store.Time);
+        await ownership.InitializeAsync(isNewStorage: false, Token);
+        await ownership.RenewAsync(Token);
+        return ownership;
+    }
+
+    private ValueTask<string?> ReadLedgerAsync() => _store.Metadata.FindPropertyAsync(OwnershipLedger.Property, Token);
+
+    private async Task RenewAndRollBackAsync(StorageOwnership ownership)
+    {
+        var before = await ReadLedgerAsync();
+        await ownership.RenewAsync(Token);
+        await _store.Metadata.ExecuteAsync(
+            new UpdateProperty { Time = _store.Time.GetUtcNow(), Name = OwnershipLedger.Property, Expected = await ReadLedgerAsync(), Value = before }, Token);
+    }
+
+    private sealed class FakeOwnerFile : IOwnerFile
+    {
+        public byte[]? Content { get; set; }
+
+        public bool Fails { get; set; }
+
+        public bool LosesWrites { get; set; }
+
+        public ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken) => ValueTask.FromResult(Content);
+
+        public ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken)
+        {
+            Content = LosesWrites ? Content : content;
+            return Fails ? throw new IOException("Simulated crash.") : ValueTask.CompletedTask;
+        }
+    }
+}
