@@ -153,7 +153,7 @@ public sealed class FsckTests : IDisposable
         var found = await _bed.CheckAsync("fsck");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
         found.Summary["state"]!.GetValue<string>().ShouldBe("failed");
-        found.Summary["failure"]!.GetValue<string>().ShouldContain("not in the order");
+        found.Summary["failure"]!.GetValue<string>().ShouldContain("out of order");
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class FsckTests : IDisposable
         _bed.ExecuteSql("UPDATE objects SET record = x'0102'");
         var (exitCode, output, errors) = await _bed.RunAsync("fsck");
         exitCode.ShouldBe(ExitCodes.DamageFound);
-        output.ShouldContain("fsck: The metadata cannot be read any further");
+        output.ShouldContain("fsck: Failed to read metadata");
         errors.ShouldBeEmpty();
     }
 }
