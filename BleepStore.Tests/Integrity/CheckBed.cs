@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -116,6 +117,14 @@ internal sealed class CheckBed : IDisposable
     {
         using var database = SqliteDatabase.Open(Database, TimeSpan.FromSeconds(1));
         database.Execute(sql);
+    }
+
+    /// <summary>Returns the id of the first blob that the first boot wrote.</summary>
+    public string FirstBlobId()
+    {
+        using var database = SqliteDatabase.Open(Database, TimeSpan.FromSeconds(1));
+        var sequenceBase = database.Prepare("SELECT value FROM properties WHERE name = 'boot/1'").First(row => row.Text(0))!;
+        return new BlobId(0, 1, ulong.Parse(sequenceBase, CultureInfo.InvariantCulture) + 1).ToString();
     }
 
     /// <summary>Names and digests of all files but the locks, which name their last holder.</summary>

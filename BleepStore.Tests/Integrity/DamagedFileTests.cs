@@ -71,9 +71,9 @@ public sealed class DamagedFileTests : IDisposable
         (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
         Directory.GetFiles(packs, "*.idx").ShouldBeEmpty();
         CheckBed.FlipBit(Directory.GetFiles(packs).ShouldHaveSingleItem(), 30_000);
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-damaged", "a", "00000000000000010000000000000001");
-        (await _bed.CheckAsync("fsck", "--deep")).ShouldFind("blob-damaged", "a", "00000000000000010000000000000001");
-        (await _bed.CheckAsync("fsck", "--deep", "--repair")).ShouldFind("blob-damaged", "a", "00000000000000010000000000000001");
+        (await _bed.CheckAsync("scrub")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
+        (await _bed.CheckAsync("fsck", "--deep")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
+        (await _bed.CheckAsync("fsck", "--deep", "--repair")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
     }
 
     [Fact]
@@ -188,8 +188,8 @@ public sealed class DamagedFileTests : IDisposable
         exitCode.ShouldBe(ExitCodes.DamageFound);
         errors.ShouldBeEmpty();
         output.ReplaceLineEndings("\n").ShouldBe(
-            """
-            {"type":"finding","kind":"blob-damaged","damage":true,"repaired":false,"bucket":"photos","key":"two\nlines \u0022\u00E9\u0022","version_id":"null","blob":"00000000000000010000000000000001","detail":"checksum mismatch in 65536 bytes at offset 65536"}
+            $$"""
+            {"type":"finding","kind":"blob-damaged","damage":true,"repaired":false,"bucket":"photos","key":"two\nlines \u0022\u00E9\u0022","version_id":"null","blob":"{{_bed.FirstBlobId()}}","detail":"checksum mismatch in 65536 bytes at offset 65536"}
             {"type":"summary","check":"scrub","state":"done","records":1,"blobs":1,"bytes_read":0,"damaged":1,"repaired":0,"orphans":0,"skipped":0}
 
             """.ReplaceLineEndings("\n"));

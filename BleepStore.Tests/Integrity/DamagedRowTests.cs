@@ -23,7 +23,7 @@ public sealed class DamagedRowTests : IDisposable
         (await _bed.CheckAsync("scrub", "--checksums")).Summary["bytes_read"]!.GetValue<int>().ShouldBe(1000);
         (await _bed.CheckAsync("fsck")).ShouldBeClean();
         _bed.ExecuteSql(sql);
-        const string blob = "00000000000000010000000000000001";
+        var blob = _bed.FirstBlobId();
         (await _bed.CheckAsync("scrub")).ShouldFind(kind, "small", blob);
         (await _bed.CheckAsync("fsck")).ShouldFind(kind, "small", blob);
         (await _bed.CheckAsync("fsck", "--repair")).ShouldFind(kind, "small", blob);

@@ -118,7 +118,7 @@ public sealed class FsckTests : IDisposable
         });
         _bed.ExecuteSql("UPDATE blob_owners SET key = CAST('b' AS BLOB) WHERE key = CAST('a' AS BLOB)");
         (await _bed.CheckAsync("fsck")).ShouldFind("owner-wrong", "a", CheckBed.BlobOf(_bed.BlobFiles()[0]));
-        _bed.ExecuteSql("UPDATE blob_owners SET key = CAST('a' AS BLOB) WHERE substr(blob_id, 16) = x'01'; DELETE FROM buckets;");
+        _bed.ExecuteSql("UPDATE blob_owners SET key = CAST('a' AS BLOB) WHERE blob_id = (SELECT min(blob_id) FROM blob_owners); DELETE FROM buckets;");
         (await _bed.CheckAsync("fsck")).Kinds.ShouldBe(["bucket-missing", "bucket-missing"]);
     }
 
