@@ -36,7 +36,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
         await StartAsync(0);
         await StartAsync(1);
         var finding = FindAsync(0);
-        await WaitUntilItSaysAsync("2 of the 3 machines");
+        await WaitUntilItSaysAsync("2 of the 3 nodes");
 
         await StartAsync(2);
 
@@ -60,7 +60,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
         for (var machine = 0; machine < 3; machine++)
             await StartAsync(machine);
         var finding = FindAsync(0);
-        await WaitUntilItSaysAsync("1 of the 3 machines");
+        await WaitUntilItSaysAsync("1 of the 3 nodes");
 
         _known = Addresses;
 

@@ -106,7 +106,7 @@ public sealed class ListedMembershipTests : IAsyncLifetime
     public async Task An_etcd_that_others_use_is_refused()
     {
         await PutAsync("registry/pods/web");
-        (await RefusalAsync(Peers[0], [])).ShouldBe("A cluster needs an etcd for itself, but in that of cluster.etcd.endpoints there is registry/pods/web.");
+        (await RefusalAsync(Peers[0], [])).ShouldBe("A cluster requires a dedicated etcd, but the one at cluster.etcd.endpoints contains the unrelated key registry/pods/web.");
         (await CountAsync("bleepstore-cluster/")).ShouldBe(0);
     }
 
