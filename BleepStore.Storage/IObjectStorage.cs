@@ -76,6 +76,9 @@ public sealed class StorageUnavailableException(string message, bool isThrottled
 {
     /// <summary>Whether the provider is throttling requests.</summary>
     public bool IsThrottled { get; } = isThrottled;
+
+    /// <summary>True if retrying cannot help, for example because the credentials are wrong or the bucket does not exist.</summary>
+    internal bool IsPermanent { get; init; }
 }
 
 /// <summary>Thrown when a stored blob fails checksum verification, is truncated, or is missing.</summary>

@@ -51,6 +51,9 @@ internal sealed class SqliteCommitter
     /// <summary>Ends when the queue is closed and its commands are done.</summary>
     public Task Ended => _ended.Task;
 
+    /// <summary>The first corruption error that a command encountered, if any.</summary>
+    public SqliteEngineException? Corruption { get; private set; }
+
     /// <summary>Throws what keeps the committer from serving commands.</summary>
     public void CheckHealth()
     {
@@ -196,6 +199,11 @@ internal sealed class SqliteCommitter
 
     private Exception Undo(Exception error, bool committing, ReadOnlySpan<PendingCommand> commands)
     {
+        if (error is SqliteEngineException { IsDamage: true } corruption)
+        {
+            Corruption ??= corruption;
+        }
+
         if (error is SqliteEngineException engine && (engine.IsFailedSync || (committing && engine.IsInputOutput)))
         {
             // The journal may or may not hold the commit: only a restart tells, so nobody may be told anything definite.

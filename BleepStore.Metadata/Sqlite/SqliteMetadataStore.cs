@@ -32,6 +32,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     /// <exception cref="MetadataUnavailableException">Another process holds the directory, or the file cannot be read.</exception>
     public SqliteMetadataStore(SqliteMetadataOptions options, Action<string>? crashPoint = null, Action<string>? fatal = null)
     {
+        _time = options.Time;
         _lock = DirectoryLock.Acquire(options.Path);
         try
         {
@@ -243,13 +244,6 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
         => ReadAsync(0, static (queries, _) => queries.ListBackends().ToImmutableArray(), cancellationToken);
 
     /// <inheritdoc/>
-    public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
-    {
-        _committer?.CheckHealth();
-        await ReadAsync(0L, static (queries, id) => queries.Count(id), cancellationToken);
-    }
-
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0)
@@ -257,6 +251,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
             return;
         }
 
+        await _scan.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _readers.Close();
         _queue.Close(new MetadataUnavailableException("The metadata store is closed.", outcomeUnknown: false));
         if (_committer is not null)

@@ -28,6 +28,9 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
     /// <summary>True once no more queries are answered.</summary>
     public bool IsClosed => _disposed;
 
+    /// <summary>The first corruption error that a query encountered, if any.</summary>
+    public SqliteEngineException? Corruption { get; private set; }
+
     /// <summary>Runs a query on a connection of its own; the answer is there on return unless the query had to wait for its turn.</summary>
     public ValueTask<TResult> ReadAsync<TArgument, TResult>(
         TArgument argument, Func<TQueries, TArgument, TResult> read, CancellationToken cancellationToken)
@@ -83,6 +86,11 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         }
         catch (SqliteEngineException error)
         {
+            if (error.IsDamage)
+            {
+                Corruption ??= error;
+            }
+
             return ValueTask.FromException<TResult>(error.ToPublic());
         }
         catch (Exception error) when (error is MetadataFormatException or EncoderFallbackException)

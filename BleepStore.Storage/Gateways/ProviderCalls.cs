@@ -121,7 +121,7 @@ internal sealed class ProviderCalls(IBlobProvider provider, ProviderPatience pat
         FaultKind.Full => new StorageFullException($"{provider.Place} is out of space: {fault.Message}", cause),
         FaultKind.Throttled => new StorageUnavailableException($"{provider.Place} is throttling requests: {fault.Message}", isThrottled: true, cause),
         FaultKind.Transient => new StorageUnavailableException($"{provider.Place} cannot be reached: {fault.Message}", isThrottled: false, cause),
-        _ => new StorageUnavailableException($"{provider.Place} rejected the request: {fault.Message}", isThrottled: false, cause),
+        _ => new StorageUnavailableException($"{provider.Place} rejected the request: {fault.Message}", isThrottled: false, cause) { IsPermanent = true },
     };
 
     // The SDK may still read the body after its attempt was abandoned and the token source disposed.

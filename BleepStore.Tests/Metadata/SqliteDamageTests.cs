@@ -89,6 +89,36 @@ public sealed class SqliteDamageTests(ITestOutputHelper output)
         told.ShouldBeGreaterThan(0);
     }
 
+    [Theory]
+    [InlineData("scan")]
+    [InlineData("query")]
+    [InlineData("command")]
+    public async Task A_corrupt_page_fails_the_health_check(string foundBy)
+    {
+        await using var bed = await FilledAsync();
+        await bed.Store.CheckHealthAsync(Cancellation);
+        await bed.Store.DisposeAsync();
+        var file = await File.ReadAllBytesAsync(bed.File("metadata.db"), Cancellation);
+        for (var offset = 0; offset < file.Length; offset += PageSize)
+        {
+            if (file.AsSpan(offset, PageSize).IndexOf("key-001000"u8) >= 0)
+            {
+                file[offset] = 0xEE;
+            }
+        }
+
+        await File.WriteAllBytesAsync(bed.File("metadata.db"), file, Cancellation);
+        await bed.ReopenAsync();
+        if (foundBy != "scan")
+        {
+            await Should.ThrowAsync<MetadataUnavailableException>(() => foundBy == "query" ? ListAsync(bed) : bed.PutAsync(KeyOf(1000)));
+        }
+
+        Exception? error = null;
+        await Patience.UntilAsync(async () => (error = await Record.ExceptionAsync(() => bed.Store.CheckHealthAsync(Cancellation).AsTask())) is not null);
+        error.ShouldBeOfType<MetadataUnavailableException>().Message.ShouldContain(foundBy == "scan" ? "page" : "malformed");
+    }
+
     private static async Task<SqliteTestBed> FilledAsync()
     {
         var bed = await new SqliteTestBed().WithBucketAsync();

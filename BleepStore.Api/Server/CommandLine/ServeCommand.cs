@@ -3,7 +3,7 @@ using Microsoft.Extensions.Hosting.Systemd;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Serves S3 until the process is told to stop.</summary>
+/// <summary>Runs the server until the process receives a stop signal.</summary>
 internal static class ServeCommand
 {
     public static Task<int> RunAsync(ServeArguments arguments, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
@@ -22,13 +22,15 @@ internal static class ServeCommand
                 CrashPoints = ProcessCrashPoints.FromEnvironment(),
                 Terminal = Console.IsOutputRedirected ? null : output,
             };
-            await using var server = await BleepStoreServer.StartAsync(options, environment, signals.Stop);
+            var retry = new StartupRetry(
+                environment.Time, () => LoggerFactory.Create(logging => ConsoleLogging.Configure(logging, options.Logging, isStarted: () => false)));
+            await using var server = await retry.RunAsync(token => BleepStoreServer.StartAsync(options, environment, token), signals.Stop);
             if (arguments.ReadyFile is { } path)
             {
                 await ReadyFile.WriteAsync(path, server.S3Url, server.AdminUrl, cancellationToken);
             }
 
-            // Heard by systemd alone, for units of Type=notify.
+            // This has no effect outside a systemd unit with Type=notify.
             var systemd = new SystemdNotifier();
             systemd.Notify(ServiceState.Ready);
             var wasAsked = await signals.WaitAsync(server.Stopping);

@@ -53,7 +53,7 @@ internal sealed class BesideS3Endpoints(
     {
         "/health" => health.WriteHealthAsync,
         "/healthz" => context => DoneAsync(health.WriteLiveness, context),
-        "/readyz" => context => DoneAsync(health.WriteReadiness, context),
+        "/readyz" => health.WriteReadinessAsync,
         "/metrics" => metrics is null ? NotFoundAsync : metrics.WriteAsync,
         "/openapi.json" => documents.WriteOpenApiAsync,
         _ => documents.FindPage(path) is { } page ? context => ApiDocumentEndpoints.WritePageAsync(context, page) : null,

@@ -1,11 +1,11 @@
 namespace BleepStore.Api.Server.Observability;
 
-/// <summary>How a component was found.</summary>
-/// <param name="Error">What hinders it; null when it can serve.</param>
-/// <param name="Latency">How long it took to find out.</param>
+/// <summary>The result of checking one component.</summary>
+/// <param name="Error">The failure, or null if the component is healthy.</param>
+/// <param name="Latency">The duration of the check.</param>
 internal sealed record ComponentHealth(string? Error, TimeSpan Latency)
 {
-    /// <summary>True for a component that requests do not wait for: without it the server is degraded, and serves.</summary>
+    /// <summary>True if requests do not depend on the component, so its failure only degrades the server.</summary>
     public bool IsBeside { get; init; }
 
     /// <summary>A description of the problem that is safe to show to unauthenticated clients.</summary>
@@ -15,20 +15,20 @@ internal sealed record ComponentHealth(string? Error, TimeSpan Latency)
 }
 
 /// <summary>
-/// Asks one component whether it can serve, in bounded time. A check that hangs is reported, and no second one is started beside it.
+/// Runs one component's health check with a timeout. A hung check is reported as failed and is not restarted until it completes.
 /// </summary>
 internal sealed partial class ComponentCheck(string name, Func<CancellationToken, ValueTask> check, TimeProvider time, ILogger logger)
 {
-    /// <summary>A component that takes longer cannot serve.</summary>
+    /// <summary>A check that takes longer than this fails.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private Task _running = Task.CompletedTask;
-    private bool _wasServing = true;
+    private string? _lastError;
 
-    /// <summary>Name in the report.</summary>
+    /// <summary>The component's name in the report.</summary>
     public string Name { get; } = name;
 
-    /// <summary>Asks the component. Not to be called while an earlier call runs.</summary>
+    /// <summary>Runs the check. Must not be called concurrently.</summary>
     public async Task<ComponentHealth> CheckAsync()
     {
         var started = time.GetTimestamp();
@@ -47,16 +47,17 @@ internal sealed partial class ComponentCheck(string name, Func<CancellationToken
             failure = e;
         }
 
-        if (failure is not null)
+        // Probes arrive every few seconds, so only changes are logged.
+        if (failure is not null && failure.Message != _lastError)
         {
             Log.CannotServe(logger, Name, failure);
         }
-        else if (!_wasServing)
+        else if (failure is null && _lastError is not null)
         {
             Log.ServesAgain(logger, Name);
         }
 
-        _wasServing = failure is null;
+        _lastError = failure?.Message;
         return new ComponentHealth(failure?.Message, time.GetElapsedTime(started));
     }
 
@@ -70,10 +71,10 @@ internal sealed partial class ComponentCheck(string name, Func<CancellationToken
 
     private static partial class Log
     {
-        [LoggerMessage(3201, LogLevel.Error, "Health: {Component} cannot serve")]
+        [LoggerMessage(3201, LogLevel.Error, "Health check failed for {Component}")]
         public static partial void CannotServe(ILogger logger, string component, Exception exception);
 
-        [LoggerMessage(3202, LogLevel.Information, "Health: {Component} serves again")]
+        [LoggerMessage(3202, LogLevel.Information, "Health check recovered for {Component}")]
         public static partial void ServesAgain(ILogger logger, string component);
     }
 }

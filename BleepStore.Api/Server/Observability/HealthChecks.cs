@@ -6,19 +6,19 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Observability;
 
-/// <summary>How the store was found, component by component.</summary>
+/// <summary>The result of a health check, by component.</summary>
 internal sealed record HealthReport(ImmutableArray<KeyValuePair<string, ComponentHealth>> Components)
 {
-    /// <summary>True when S3 can be answered.</summary>
+    /// <summary>True if the server can serve S3 requests.</summary>
     public bool CanServe => Components.All(component => component.Value.CanServe);
 
-    /// <summary>True when nothing is wrong.</summary>
+    /// <summary>True if no component has failed or is degraded.</summary>
     public bool IsWhole => Components.All(component => component.Value.Error is null);
 }
 
 /// <summary>
-/// Asks metadata and storage whether they can serve. One round answers all who ask while it runs and for a second after it, so that
-/// nobody can load the store by asking.
+/// Checks the metadata, the storage, and the registered conditions. Concurrent callers share one check, and the result is cached for one second,
+/// so unauthenticated probes cannot overload the store.
 /// </summary>
 internal sealed class HealthChecks(
     IMetadataStore metadata, IObjectStorage storage, TimeProvider time, ILogger<HealthChecks> logger, EventDelivery? delivery = null,
@@ -36,7 +36,7 @@ internal sealed class HealthChecks(
     private Task<HealthReport>? _current;
     private long _finishedAt;
 
-    /// <summary>The latest report, at most a second old; returns in bounded time.</summary>
+    /// <summary>Returns a report that is at most one second old.</summary>
     public Task<HealthReport> CheckAsync(CancellationToken cancellationToken)
     {
         lock (_lock)

@@ -4,11 +4,11 @@ using System.Text.Json;
 namespace BleepStore.Api.Server.Observability;
 
 /// <summary>
-/// Answers <c>/health</c>, <c>/healthz</c> and <c>/readyz</c>. Whoever asks on the S3 listener is not authenticated and learns which component
-/// fails, never why: the log says why.
+/// Serves <c>/health</c>, <c>/healthz</c> and <c>/readyz</c>. These endpoints are unauthenticated, so they name a failed component
+/// but leave the error details to the log.
 /// </summary>
-/// <param name="checks">What <c>/health</c> asks.</param>
-/// <param name="isReady">Whether this node can answer S3 now: store open, not draining.</param>
+/// <param name="checks">The component checks.</param>
+/// <param name="isReady">Returns true between the end of startup and the beginning of shutdown.</param>
 /// <param name="isEnabled"><c>observability.health_check</c>.</param>
 internal sealed class HealthEndpoints(HealthChecks checks, Func<bool> isReady, bool isEnabled)
 {
@@ -24,14 +24,21 @@ internal sealed class HealthEndpoints(HealthChecks checks, Func<bool> isReady, b
         await context.Response.BodyWriter.WriteAsync(bytes.WrittenMemory, context.RequestAborted);
     }
 
-    /// <summary>The process lives.</summary>
+    /// <summary>Responds with 200 regardless of dependencies, because a restart does not fix their outages.</summary>
     public void WriteLiveness(HttpContext context) => WriteEmpty(context, isEnabled ? StatusCodes.Status200OK : StatusCodes.Status404NotFound);
 
-    /// <summary>This node can answer S3 now.</summary>
-    public void WriteReadiness(HttpContext context)
-        => WriteEmpty(
-            context,
-            !isEnabled ? StatusCodes.Status404NotFound : isReady() ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+    /// <summary>Responds with 503 during shutdown and while the metadata or the storage is unavailable.</summary>
+    public async Task WriteReadinessAsync(HttpContext context)
+    {
+        if (!isEnabled)
+        {
+            WriteEmpty(context, StatusCodes.Status404NotFound);
+            return;
+        }
+
+        var canServe = isReady() && (await checks.CheckAsync(context.RequestAborted)).CanServe;
+        WriteEmpty(context, canServe ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+    }
 
     private static void WriteEmpty(HttpContext context, int status)
     {

@@ -1,0 +1,69 @@
+using System.Data.Common;
+using System.Security.Authentication;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Shared;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>Retries startup with exponential backoff while the metadata database or the storage provider is unavailable.</summary>
+internal sealed partial class StartupRetry(TimeProvider time, Func<ILoggerFactory> createLoggers)
+{
+    private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(10);
+
+    /// <summary>Calls <paramref name="start"/> until it succeeds, fails permanently, or is canceled.</summary>
+    public async Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> start, CancellationToken cancellationToken)
+    {
+        for (var delay = InitialDelay; ; delay = delay * 2 < MaxDelay ? delay * 2 : MaxDelay)
+        {
+            try
+            {
+                return await start(cancellationToken);
+            }
+            catch (Exception e) when (IsTransient(e))
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+
+                // The server's loggers do not exist yet. Creating these on demand keeps a normal startup fast.
+                using var loggers = createLoggers();
+                var logger = loggers.CreateLogger<StartupRetry>();
+                Log.Retrying(logger, delay.TotalSeconds, e.Message);
+            }
+
+            await Task.Delay(delay, time, cancellationToken);
+        }
+    }
+
+    /// <summary>Returns whether the failure can end without a configuration change.</summary>
+    public static bool IsTransient(Exception failure)
+    {
+        var isTransient = false;
+        for (var cause = failure; cause is not null; cause = cause.InnerException)
+        {
+            // Client libraries report an untrusted certificate or a missing password as a connection failure.
+            if (cause is AuthenticationException || IsMissingSetting(cause))
+            {
+                return false;
+            }
+
+            isTransient |= cause
+                is RowStoreException { Fault: RowStoreFault.Unavailable or RowStoreFault.Throttled or RowStoreFault.Unknown }
+                or MetadataBusyException
+                or StorageUnavailableException { IsPermanent: false };
+        }
+
+        return isTransient;
+    }
+
+    // Npgsql has no error code for these. Other errors without a code, such as "no suitable host" during a failover, are transient.
+    private static bool IsMissingSetting(Exception cause)
+        => cause is DbException { SqlState: null, InnerException: null }
+            && (cause.Message.Contains("password", StringComparison.OrdinalIgnoreCase) || cause.Message.Contains("SSL", StringComparison.Ordinal));
+
+    private static partial class Log
+    {
+        [LoggerMessage(1370, LogLevel.Warning, "A dependency is unavailable; retrying startup in {Seconds} s. {Reason}")]
+        public static partial void Retrying(ILogger logger, double seconds, string reason);
+    }
+}

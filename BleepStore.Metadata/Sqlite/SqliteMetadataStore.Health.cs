@@ -1,0 +1,82 @@
+using SQLitePCL;
+
+namespace BleepStore.Metadata.Sqlite;
+
+/// <summary>
+/// Health checks. Once a query, a command, or a page scan has found a corrupt page, the store stays unhealthy until it is reopened.
+/// Queries that read only intact pages keep working.
+/// </summary>
+public sealed partial class SqliteMetadataStore
+{
+    // A scan reads the whole file, and the WAL cannot be reset while it runs.
+    private const long MaxScanBytes = 256L << 20;
+    private static readonly TimeSpan ScanInterval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ScanWait = TimeSpan.FromMilliseconds(250);
+
+    private readonly Lock _scanLock = new();
+    private readonly TimeProvider _time = TimeProvider.System;
+    private Task _scan = Task.CompletedTask;
+    private long? _scanStartedAt;
+    private volatile SqliteEngineException? _scanCorruption;
+
+    /// <inheritdoc/>
+    public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        _committer?.CheckHealth();
+        if (!File.Exists(_path))
+        {
+            // Open connections keep working on a deleted file, but everything they write is lost when the process exits.
+            throw new MetadataUnavailableException($"The metadata database {_path} was deleted or moved while in use.", outcomeUnknown: false);
+        }
+
+        await ReadAsync(0L, static (queries, id) => queries.Count(id), cancellationToken);
+
+        // A scan that takes longer continues in the background, and a later check reports its result.
+        await StartScanIfDueAsync().WaitAsync(ScanWait, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if ((_readers.Corruption ?? _committer?.Corruption ?? _scanCorruption) is { } corruption)
+        {
+            throw corruption.ToPublic();
+        }
+    }
+
+    private Task StartScanIfDueAsync()
+    {
+        lock (_scanLock)
+        {
+            if (!_scan.IsCompleted || (_scanStartedAt is { } startedAt && _time.GetElapsedTime(startedAt) < ScanInterval))
+            {
+                return Task.CompletedTask;
+            }
+
+            _scanStartedAt = _time.GetTimestamp();
+            _scan = Task.Run(ScanAsync);
+            return _scan;
+        }
+    }
+
+    private async Task ScanAsync()
+    {
+        if (new FileInfo(_path).Length > MaxScanBytes)
+        {
+            return;
+        }
+
+        // A snapshot has its own connection, so cached pages cannot hide corruption in the file.
+        await using var snapshot = new SqliteMetadataStore(this);
+        try
+        {
+            await snapshot.ReadAsync(0, static (queries, _) => QuickCheck(queries.Database), CancellationToken.None);
+        }
+        catch (IOException)
+        {
+            _scanCorruption ??= snapshot._readers.Corruption;
+        }
+    }
+
+    private static bool QuickCheck(SqliteDatabase database)
+    {
+        using var statement = new SqliteStatement(database, "PRAGMA quick_check(1)");
+        var result = statement.First(static row => row.Text(0)) ?? "no result";
+        return result == "ok" ? true : throw new SqliteEngineException(raw.SQLITE_CORRUPT, result);
+    }
+}

@@ -1,0 +1,78 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Metadata.Postgres;
+using BleepStore.Metadata.Shared;
+using BleepStore.Storage;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace BleepStore.Tests.Hosting;
+
+/// <summary>Startup waits for unavailable dependencies and fails immediately on errors that need an operator.</summary>
+public sealed class StartupRetryTests
+{
+    private readonly ObservedTimeProvider _time = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private StartupRetry Retry => new(_time, () => NullLoggerFactory.Instance);
+
+    [Fact]
+    public async Task Startup_is_retried_with_capped_backoff_until_it_succeeds()
+    {
+        var began = _time.GetTimestamp();
+        var attempts = new List<double>();
+        var run = Retry.RunAsync(
+            _ =>
+            {
+                attempts.Add(_time.GetElapsedTime(began).TotalSeconds);
+                return attempts.Count < 7 ? FailAsync(new StorageUnavailableException("down")) : Task.FromResult(1);
+            },
+            Token);
+
+        while (!run.IsCompleted)
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            await Patience.UntilAsync(() => run.IsCompleted || _time.WaitingTimers > 0);
+        }
+
+        (await run).ShouldBe(1);
+        attempts.ShouldBe([0, 1, 3, 7, 15, 25, 35]);
+    }
+
+    [Fact]
+    public async Task A_refused_database_connection_is_retried_until_shutdown()
+    {
+        using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        using var stop = new CancellationTokenSource();
+        var run = Retry.RunAsync(token => PostgresRowStore.OpenAsync($"postgres://user@{closed.LocalEndPoint}/db", "store", token).AsTask(), stop.Token);
+        await Patience.UntilAsync(() => run.IsCompleted || _time.WaitingTimers > 0);
+
+        await stop.CancelAsync();
+
+        await Should.ThrowAsync<OperationCanceledException>(() => run);
+    }
+
+    [Fact]
+    public void Permanent_errors_are_not_retried()
+    {
+        Exception[] errors =
+        [
+            new IOException("locked"),
+            new StorageUnavailableException("no such bucket") { IsPermanent = true },
+            new StorageUnavailableException("untrusted certificate", innerException: new AuthenticationException()),
+            new RowStoreException(RowStoreFault.Refused, "wrong password"),
+            PostgresFaults.Translate(new Npgsql.NpgsqlException("No password has been provided but the backend requires one"), isCommit: false)!,
+        ];
+
+        foreach (var error in errors)
+        {
+            Retry.RunAsync(_ => FailAsync(error), Token).IsFaulted.ShouldBeTrue(error.Message);
+        }
+    }
+
+    private static Task<int> FailAsync(Exception cause) => Task.FromException<int>(new StartException(ExitCodes.StoreUnavailable, cause.Message, cause));
+}
