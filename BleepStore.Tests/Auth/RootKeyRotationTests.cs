@@ -130,7 +130,7 @@ public sealed class RootKeyRotationTests : IDisposable
         configure?.Invoke(options);
     });
 
-    private static Task<int> RotateAsync(TestServer server) => server.Services.GetRequiredService<RootKeyRotation>().RotateAsync(Token);
+    private static Task<int> RotateAsync(TestServer server) => server.Services.GetRequiredService<RootKeyRotation>().RotateAsync(force: false, Token);
 
     private static async Task EncryptAsync(TestServer server, string key)
     {

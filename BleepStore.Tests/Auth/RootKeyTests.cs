@@ -105,7 +105,7 @@ public sealed class RootKeyTests : IDisposable
     public void A_directory_that_is_missing_stops_the_start_with_a_sentence()
         => Should.Throw<RootKeyException>(
                 () => RootKeyFile.Open(Path.Combine(_directory.FullName, "none", "root.key"), fromEnvironment: null, mayCreate: true))
-            .Message.ShouldContain("cannot be made");
+            .Message.ShouldContain("cannot be created");
 
     [Theory]
     [InlineData(0)]

@@ -61,8 +61,6 @@ public sealed class ConfigurationLoaderTests
     [InlineData("auth: {users: [{secret_key: longenough}]}", "auth.users.0.access_key: must be set.")]
     [InlineData("auth: {users: [{access_key: bleepstore, secret_key: longenough}]}",
         "auth.users.0.access_key = bleepstore (F:1): is used twice; each access key must be unique.")]
-    [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: nobody}]}",
-        "auth.users.0.account = nobody (F:1): must be the id of an account of this file, such as bleepstore.")]
     [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, mail: x}]}",
         "auth.users.0.mail (F:1) is not a known key; did you mean auth.users[].email?")]
     [InlineData("encryption: {kms: {kye: []}}", "encryption.kms.kye (F:1) is not a known key; did you mean encryption.kms.keys?")]

@@ -3,6 +3,9 @@ namespace BleepStore.Api.Authentication.Identities;
 /// <summary>What access keys and secrets may look like, in the configuration and in the admin API.</summary>
 internal static class AccessKeys
 {
+    /// <summary>The well-known secret of a server that has no <c>auth</c> settings.</summary>
+    public const string DefaultSecret = "bleepstore-secret";
+
     private const int MinAccessKeyLength = 3;
     private const int MaxAccessKeyLength = 128;
     private const int MinSecretLength = 8;

@@ -20,8 +20,11 @@ internal sealed record SessionGrant(string AccessKey, string Secret, string Acco
     /// <summary>Unique id of that user or role: another one of the same name has none of its sessions; empty for a root.</summary>
     public required string PrincipalId { get; init; }
 
-    /// <summary>The permanent key that asked for the session, which ends with it; null for the session of a role.</summary>
+    /// <summary>The long-term key that requested the session, directly or through other sessions. Null for web identity sessions.</summary>
     public string? ParentAccessKey { get; init; }
+
+    /// <summary>The <see cref="SourceKey.Fingerprint"/> of the parent key when the session was issued.</summary>
+    public string? ParentFingerprint { get; init; }
 
     public override string ToString()
         => new StringBuilder("SessionGrant { AccessKey = ").Append(AccessKey).Append(", Principal = ").Append(Principal).Append(" }").ToString();

@@ -67,6 +67,8 @@ internal sealed class SessionTokens(RootKey rootKey)
 
         public string? Parent { get; init; }
 
+        public string? Fingerprint { get; init; }
+
         public string? Role { get; init; }
 
         public string? RoleArn { get; init; }
@@ -99,6 +101,7 @@ internal sealed class SessionTokens(RootKey rootKey)
                 Principal = grant.Principal,
                 Id = grant.PrincipalId,
                 Parent = grant.ParentAccessKey,
+                Fingerprint = grant.ParentFingerprint,
                 Role = session.Role,
                 RoleArn = session.RoleArn,
                 Policies = session.Policies is { } policies ? [.. policies] : null,
@@ -129,6 +132,7 @@ internal sealed class SessionTokens(RootKey rootKey)
             Principal = Principal,
             PrincipalId = Id,
             ParentAccessKey = Parent,
+            ParentFingerprint = Fingerprint,
         };
     }
 }

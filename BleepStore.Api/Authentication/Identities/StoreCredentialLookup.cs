@@ -51,6 +51,8 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             IdentityId = user?.Id,
             User = record.IsAccountRoot ? null : user?.Name ?? record.PrincipalId,
             Tags = user?.Tags ?? [],
+            SourceKey = SourceKey.Create(accessKey, secret, record.CreatedAt),
+            HasDefaultSecret = secret == AccessKeys.DefaultSecret,
         };
         Remember(_remembered, MaxRemembered, accessKey, new Remembered(record, user, credential));
         return credential;
@@ -71,8 +73,9 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             throw new S3Exception(S3Errors.ExpiredToken);
         }
 
-        if (grant.ParentAccessKey is { } parent
-            && await metadata.FindCredentialAsync(parent, cancellationToken) is not { Active: true })
+        var parent = grant.ParentAccessKey is null ? null : await FindAsync(grant.ParentAccessKey, cancellationToken);
+        var isParentUnchanged = parent is { Active: true, SourceKey: { } source } && source.Issued(grant.Session, grant.ParentFingerprint);
+        if (grant.ParentAccessKey is not null && !isParentUnchanged)
         {
             return null;
         }
@@ -90,12 +93,12 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
         }
 
         var account = await metadata.FindAccountAsync(grant.AccountId, cancellationToken);
-        var credential = CredentialOf(grant, principal, account?.DisplayName ?? grant.AccountId);
+        var credential = CredentialOf(grant, parent, principal, account?.DisplayName ?? grant.AccountId);
         Remember(_rememberedSessions, MaxRememberedSessions, token, new RememberedSession(grant, principal, credential));
         return credential;
     }
 
-    private static Credential CredentialOf(SessionGrant grant, IdentityRecord? principal, string displayName)
+    private static Credential CredentialOf(SessionGrant grant, Credential? parent, IdentityRecord? principal, string displayName)
     {
         var session = grant.Session;
         var number = AccountNumber.Of(grant.AccountId);
@@ -120,6 +123,8 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             IssuerArn = principal is null || session.Kind == SessionKind.Own ? null : IdentityArn.Of(principal),
             Tags = [.. session.Tags, .. (principal?.Tags ?? []).Where(tag => !session.Tags.Any(over => over.Key.Equals(tag.Key, StringComparison.OrdinalIgnoreCase)))],
             Session = session,
+            SourceKey = parent?.SourceKey,
+            HasDefaultSecret = parent is { HasDefaultSecret: true },
         };
     }
 

@@ -16,4 +16,5 @@ internal enum SignatureV2Mode
 /// <summary>What the verifier expects of a signature, from the <c>auth</c> and <c>server</c> sections of the configuration.</summary>
 /// <param name="Region">The only region that a credential scope may name.</param>
 /// <param name="SignatureV2">Whether Signature Version 2 is accepted.</param>
-internal sealed record AuthOptions(string Region = "us-east-1", SignatureV2Mode SignatureV2 = SignatureV2Mode.Presigned);
+/// <param name="AllowDefaultCredentials">Whether remote clients can use the well-known default secret.</param>
+internal sealed record AuthOptions(string Region = "us-east-1", SignatureV2Mode SignatureV2 = SignatureV2Mode.Presigned, bool AllowDefaultCredentials = false);

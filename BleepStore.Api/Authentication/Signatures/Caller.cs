@@ -51,6 +51,9 @@ internal abstract record Caller
         /// <summary>What temporary credentials say; null for permanent ones.</summary>
         public CallerSession? Session { get; init; }
 
+        /// <summary>The long-term key that signed the request or requested its session. Null for web identity sessions.</summary>
+        public SourceKey? SourceKey { get; init; }
+
         /// <summary>Tags of the user or role, over which go those of the session: <c>aws:PrincipalTag</c>.</summary>
         public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 

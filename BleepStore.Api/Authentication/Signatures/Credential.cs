@@ -40,6 +40,12 @@ internal sealed record Credential(string AccessKey, string Secret, string Accoun
     /// <summary>What a session token said; null for a permanent key.</summary>
     public CallerSession? Session { get; init; }
 
+    /// <summary>This key, or the long-term key that requested this session. Null for web identity sessions.</summary>
+    public SourceKey? SourceKey { get; init; }
+
+    /// <summary>True if the source key has the well-known default secret.</summary>
+    public bool HasDefaultSecret { get; init; }
+
     /// <summary>Whoever signs with it.</summary>
     public Caller.Account Caller => field ??= new Caller.Account(AccountId, DisplayName, AccessKey, IsRoot)
     {
@@ -52,6 +58,7 @@ internal sealed record Credential(string AccessKey, string Secret, string Accoun
         IdentityId = IdentityId,
         Tags = Tags,
         Session = Session,
+        SourceKey = SourceKey,
     };
 
     public override string ToString()

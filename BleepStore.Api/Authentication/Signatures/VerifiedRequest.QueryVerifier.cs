@@ -31,7 +31,7 @@ internal sealed partial class VerifiedRequest
                     $"Credential should be scoped to correct service: 'iam' or 'sts', not '{claim.Credential.ServiceName}'."));
             SignedHeaderList.Check(request, claim.SignedHeaders.Span, isPresigned: false);
             var token = FindSessionToken(request, AuthMechanism.V4Header);
-            var credential = await GetActiveAsync(claim.Credential.AccessKey, token, cancellationToken);
+            var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = SigningKeyCache.Derive(credential.Secret, claim.Credential.Date, claim.Credential.Region, claim.Credential.ServiceName);
             SignatureV4.Check(request, claim, Convert.ToHexStringLower(SHA256.HashData(body.Span)), signingKey);
             return (service, credential.Caller);

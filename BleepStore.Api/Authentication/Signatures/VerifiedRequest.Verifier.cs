@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using BleepStore.Api.Authentication.Forms;
 using BleepStore.Api.Wire.Bodies;
@@ -120,13 +121,13 @@ internal sealed partial class VerifiedRequest
             if (form.IsV4)
             {
                 var scope = form.Scope(options.Region);
-                credential = await GetActiveAsync(scope.AccessKey, form.SecurityToken, cancellationToken);
+                credential = await GetActiveAsync(request.Incoming, scope.AccessKey, form.SecurityToken, cancellationToken);
                 var signingKey = _signingKeys.Get(credential, scope.Date, options.Region, CredentialScope.Service);
                 matches = SignatureV4.Matches(signingKey.Span, policy, form.Signature);
             }
             else
             {
-                credential = await GetActiveAsync(form.AccessKey!, form.SecurityToken, cancellationToken);
+                credential = await GetActiveAsync(request.Incoming, form.AccessKey!, form.SecurityToken, cancellationToken);
                 matches = SignatureV2.Matches(credential.Secret, policy, form.Signature!);
             }
 
@@ -152,7 +153,7 @@ internal sealed partial class VerifiedRequest
 
             // What a link's request says of its payload without a signature is refused for that, not for what it says.
             var declared = payload ?? PayloadDeclaration.OfPresigned(request);
-            var credential = await GetActiveAsync(claim.Credential.AccessKey, token, cancellationToken);
+            var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = _signingKeys.Get(credential, claim.Credential.Date, options.Region, CredentialScope.Service);
             SignatureV4.Check(request, claim, declared.Text, signingKey.Span);
             return new VerifiedRequest(request, credential.Caller, declared.ToMode(claim, signingKey), claim.IsPresigned);
@@ -162,7 +163,7 @@ internal sealed partial class VerifiedRequest
             IncomingRequest request, SignatureV2Claim claim, string? token, CancellationToken cancellationToken)
         {
             var payload = PayloadDeclaration.OfOther(request, claim.IsPresigned);
-            var credential = await GetActiveAsync(claim.AccessKey, token, cancellationToken);
+            var credential = await GetActiveAsync(request, claim.AccessKey, token, cancellationToken);
             SignatureV2.Check(request, claim, credential.Secret);
 
             // What is wrong with such a header is told first, as where S3 still knows it: only a good one is told that it is not taken any more.
@@ -174,14 +175,24 @@ internal sealed partial class VerifiedRequest
             return new VerifiedRequest(request, credential.Caller, payload.ToMode(), claim.IsPresigned);
         }
 
-        private async ValueTask<Credential> GetActiveAsync(string accessKey, string? token, CancellationToken cancellationToken)
+        private async ValueTask<Credential> GetActiveAsync(IncomingRequest request, string accessKey, string? token, CancellationToken cancellationToken)
         {
             var credential = token is null
                 ? await credentials.FindAsync(accessKey, cancellationToken)
                 : await credentials.FindSessionAsync(accessKey, token, cancellationToken);
-            return credential is { Active: true }
-                ? credential
-                : throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey));
+            if (credential is not { Active: true })
+            {
+                throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey));
+            }
+
+            // The listen address is validated at startup, but a reverse proxy can expose a loopback listener to remote clients.
+            if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && (request.RemoteAddress is null || !IPAddress.IsLoopback(request.RemoteAddress)))
+            {
+                throw new S3Exception(S3Errors.AccessDenied.Because(
+                    "The default credentials are accepted only from loopback addresses. Set auth.access_key and auth.secret_key on the server."));
+            }
+
+            return credential;
         }
 
         private static VerifiedRequest Anonymous(IncomingRequest request)

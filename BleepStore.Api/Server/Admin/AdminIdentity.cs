@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 
@@ -60,12 +60,12 @@ internal sealed record IdentityView(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? Members);
 
 /// <summary>Resolves the target account of an admin request.</summary>
-internal sealed class AdminAccounts(AccountDirectory accounts, BleepStoreOptions options)
+internal sealed class AdminAccounts(AccountDirectory accounts, RootAccount root)
 {
     /// <summary>Resolves the <c>account</c> parameter (an ID or number) to a canonical ID. Defaults to the root account.</summary>
     /// <exception cref="AdminException">The account does not exist.</exception>
     public async ValueTask<string> GetIdAsync(AdminRequest request, CancellationToken cancellationToken)
-        => request.Query("account") is not { } account ? options.Auth.AccessKey
+        => request.Query("account") is not { } account ? root.Id
             : await accounts.FindIdAsync(account, cancellationToken)
                 ?? throw new AdminException(AdminAnswer.NotFound($"The account {account} does not exist."));
 }

@@ -16,6 +16,8 @@ namespace BleepStore.Api.Server.Admin;
 [JsonSerializable(typeof(BackupRoutes.BackupView))]
 [JsonSerializable(typeof(BucketCommands.BucketPage))]
 [JsonSerializable(typeof(BucketCommands.BucketView))]
+[JsonSerializable(typeof(BucketOwnerRoutes.ReassignRequest))]
+[JsonSerializable(typeof(BucketOwnerRoutes.ReassignResult))]
 [JsonSerializable(typeof(CheckJson.CheckView))]
 [JsonSerializable(typeof(ClusterStatus))]
 [JsonSerializable(typeof(ClusterRemoval))]

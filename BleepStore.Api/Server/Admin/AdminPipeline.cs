@@ -4,6 +4,7 @@ using System.Text.Json;
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Pipeline;
 using BleepStore.Api.Rules.Content;
+using BleepStore.Api.Server.Accounts;
 using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Admin;
@@ -189,6 +190,8 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, IdentityRoutes>();
         services.AddSingleton<IAdminRoutes, PolicyRoutes>();
         services.AddSingleton<IAdminRoutes, RootKeyRoutes>();
+        services.AddSingleton<BucketReassignment>();
+        services.AddSingleton<IAdminRoutes, BucketOwnerRoutes>();
         services.AddSingleton<IAdminRoutes, TaskRoutes>();
         services.AddSingleton<IAdminRoutes, ClusterRoutes>();
         return services;

@@ -17,7 +17,7 @@ internal sealed class RootKeyRoutes(RootKey rootKey, RootKeyRotation rotation) :
         try
         {
             // Rotation must run to completion even if the client disconnects.
-            return AdminAnswer.Ok(View(await rotation.RotateAsync(CancellationToken.None)));
+            return AdminAnswer.Ok(View(await rotation.RotateAsync(force: request.Query("force") == "true", CancellationToken.None)));
         }
         catch (RootKeyException e)
         {

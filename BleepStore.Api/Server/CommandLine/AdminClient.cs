@@ -18,6 +18,9 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <summary>The base URL of the admin API.</summary>
     public Uri Server => _server;
 
+    /// <summary>Removes the response timeout, for operations whose duration depends on the size of the store. Call this before the first request.</summary>
+    public void DisableTimeout() => _http.Timeout = Timeout.InfiniteTimeSpan;
+
     /// <summary>Sends a request and returns the JSON response body, which may be empty.</summary>
     /// <param name="pathAndQuery">Percent-encoded.</param>
     /// <param name="body">The JSON request body, or null.</param>

@@ -78,11 +78,16 @@ internal sealed class AdminCommands(CommandBuilder cli)
         string Attachment(ParseResult parsed) => $"/admin/{collection}/{Escape(parsed, name)}/attachments?arn={Escape(parsed, arn)}";
     }
 
-    private Command Key() => new("key", "Manage the root key, which encrypts all secrets at rest.")
+    private Command Key()
     {
-        Request("show", "Show which root key is in use, without revealing the key.", HttpMethods.Get, _ => "/admin/root-key"),
-        Request("rotate", "Generate a new root key and re-encrypt all secrets while the server runs.", HttpMethods.Post, _ => "/admin/root-key/rotate"),
-    };
+        var force = new Option<bool>("--force") { Description = "Rotate even if stopped servers have the old key; copy the new key file to them afterward" };
+        return new Command("key", "Manage the root key, which encrypts all secrets at rest.")
+        {
+            Request("show", "Show which root key is in use, without revealing the key.", HttpMethods.Get, _ => "/admin/root-key"),
+            Request("rotate", "Generate a new root key and re-encrypt all secrets while the server runs.", HttpMethods.Post,
+                parsed => parsed.GetValue(force) ? "/admin/root-key/rotate?force=true" : "/admin/root-key/rotate", body: null, force),
+        };
+    }
 
     private Command Events()
     {

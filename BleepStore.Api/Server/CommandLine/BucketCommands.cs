@@ -36,7 +36,23 @@ internal sealed class BucketCommands(CommandBuilder cli)
                 await client.DeleteBucketAsync(parsed.GetValue(name)!, token);
                 return null;
             }),
+            Reassign(),
         };
+    }
+
+    private Command Reassign()
+    {
+        var from = new Option<string>("--from") { Description = "ID or number of the account that owns the buckets", HelpName = "ID", Required = true };
+        var to = new Option<string?>("--to") { Description = "ID or number of the new owner (default: the root account)", HelpName = "ID" };
+        var bucket = new Argument<string?>("BUCKET") { Description = "Bucket name (default: all of the account's buckets)", Arity = ArgumentArity.ZeroOrOne };
+        var dryRun = new Option<bool>("--dry-run") { Description = "List the buckets without changing them" };
+        return cli.CreateAdmin("reassign", "Move buckets and their objects to another account.", [bucket, from, to, dryRun], async (parsed, client, token) =>
+        {
+            var request = new BucketOwnerRoutes.ReassignRequest(parsed.GetRequiredValue(from), parsed.GetValue(to), parsed.GetValue(bucket), parsed.GetValue(dryRun));
+            var body = JsonSerializer.Serialize(request, AdminJson.Default.ReassignRequest);
+            client.DisableTimeout();
+            return await cli.PrintAsync(await client.SendAsync(HttpMethods.Post, "/admin/buckets/reassign", body, token));
+        });
     }
 
     private Command Request(string verb, string description, Argument[] arguments, Func<AmazonS3Client, ParseResult, CancellationToken, Task<object?>> send)

@@ -12,9 +12,9 @@ internal sealed record CredentialOptions
     public const string DefaultAccessKey = "bleepstore";
 
     /// <summary>The well-known default secret key, accepted only on loopback.</summary>
-    public const string DefaultSecretKey = "bleepstore-secret";
+    public const string DefaultSecretKey = AccessKeys.DefaultSecret;
 
-    /// <summary>The root account's access key.</summary>
+    /// <summary>The root access key. A new store also uses it as the permanent ID of the root account.</summary>
     public required string AccessKey { get; init; }
 
     public required string SecretKey { get; init; }

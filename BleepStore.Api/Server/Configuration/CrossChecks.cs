@@ -112,10 +112,5 @@ internal static class CrossChecks
                 settings.Refuse($"{user.Entry}.id", "differs from another user's name only by case. User names are case-insensitive.");
             }
         }
-
-        foreach (var user in auth.Users.Where(user => user.Account is not null && !accounts.Contains(user.Account)))
-        {
-            settings.Refuse($"{user.Entry}.account", $"must be the ID of a configured account, such as {auth.AccessKey}.");
-        }
     }
 }

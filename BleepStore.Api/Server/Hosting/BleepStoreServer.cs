@@ -8,6 +8,7 @@ using BleepStore.Api.Maintenance.Backups;
 using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Pipeline;
+using BleepStore.Api.Server.Accounts;
 using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting.Http1;
@@ -76,6 +77,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         WebApplication? application = null;
         try
         {
+            builder.Services.AddSingleton(await RootAccount.ResolveAsync(store.Metadata, options.Auth.AccessKey, cancellationToken));
             AddServices(builder.Services, options, environment, store);
             if (certificates is not null)
             {
@@ -198,6 +200,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             Lifecycle = options.Lifecycle,
             WebsiteDomains = options.Server.WebsiteDomains,
             CorsDefaultOrigins = options.Server.CorsDefaultOrigins,
+            AllowDefaultCredentials = options.Auth.AllowDefaultCredentials,
         });
         services.AddSingleton(options.Scrub);
         services.AddHostedService<ScrubSchedule>();
@@ -223,7 +226,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         services.AddSingleton(new ConfiguredAccessKeys([options.Auth.AccessKey, .. options.Auth.Users.Select(user => user.AccessKey)]));
         services.AddAdmin();
         services.AddQueryServices();
-        services.AddSingleton(new OidcSettings(options.Auth.AccessKey, options.Auth.TrustedHosts));
+        services.AddSingleton(provider => new OidcSettings(provider.GetRequiredService<RootAccount>().Id, options.Auth.TrustedHosts));
+        services.AddHostedService<InaccessibleBucketWarning>();
         services.AddSingleton<IPrincipalPolicies, IdentityPolicies>();
         services.AddObservability(
             new ObservabilitySettings(

@@ -46,6 +46,9 @@ internal sealed record S3Settings(string Region, ImmutableArray<string> Domains,
 
     /// <summary>Origins allowed on buckets that have no CORS configuration.</summary>
     public ImmutableArray<string> CorsDefaultOrigins { get; init; } = [];
+
+    /// <summary>Whether remote clients can use the well-known default secret.</summary>
+    public bool AllowDefaultCredentials { get; init; }
 }
 
 /// <summary>Registers the S3 pipeline and background services.</summary>
@@ -60,7 +63,7 @@ internal static class S3ServiceCollectionExtensions
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(new StoreRegion(settings.Region));
         services.AddSingleton(new UploadLimits(settings.MaxObjectBytes));
-        services.AddSingleton(new AuthOptions(settings.Region, settings.SignatureV2));
+        services.AddSingleton(new AuthOptions(settings.Region, settings.SignatureV2, settings.AllowDefaultCredentials));
         services.AddSingleton(new S3RequestParser(settings.Domains, settings.WebsiteDomains));
         services.AddSingleton<ReaderRegistry>();
         services.AddSingleton<VerifiedRequest.Verifier>();

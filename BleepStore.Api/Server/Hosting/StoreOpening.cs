@@ -3,6 +3,7 @@ using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Server.Accounts;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.RootKeys;
@@ -158,6 +159,7 @@ internal static class StoreOpening
             var storeId = metadata.IsDurable ? metadata.StoreId : place.StoreId ?? metadata.StoreId;
             // The root key must be durable before it encrypts any row, and must never be regenerated afterward.
             var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
+            await new AuthSettingsValidator(metadata, rootKey, options).ValidateAsync(cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
             if (!await ownership.InitializeAsync(isNewStorage: place.StoreId is null, cancellationToken) && takeover is not null)
             {

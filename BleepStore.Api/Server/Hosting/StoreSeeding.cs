@@ -5,6 +5,7 @@ using System.Text;
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Rules.Acl;
+using BleepStore.Api.Server.Accounts;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -13,23 +14,24 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Brings the store's accounts, access keys and buckets in line with the configuration, which is authoritative for what it names: a changed
-/// secret replaces, a removed entry is disabled, what the admin API made stays. Writes only what differs.
+/// Applies the configured accounts, access keys, and buckets to the store. A changed secret replaces the stored one, and a removed entry is disabled.
+/// Identities created through the IAM or admin API are kept. Only differences are written.
 /// </summary>
 internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, TimeProvider time)
 {
-    private const int PageSize = 1000;
     private const string PolicyPrefix = "configuration-";
 
     public async Task SeedAsync(CancellationToken cancellationToken)
     {
         var auth = options.Auth;
-        await SeedAccountAsync(new AccountRecord(auth.AccessKey, auth.AccessKey, Email: null), cancellationToken);
+        var rootId = (await RootAccount.ResolveAsync(metadata, auth.AccessKey, cancellationToken)).Id;
+        var users = auth.Users.Select(user => user.Account == auth.AccessKey ? user with { Account = rootId } : user).ToArray();
+        await SeedAccountAsync(new AccountRecord(rootId, rootId, Email: null), cancellationToken);
         await SeedCredentialAsync(
             auth.SecretKey,
-            NewCredential(auth.AccessKey, auth.AccessKey, auth.AccessKey, auth.AccessKey) with { IsAccountRoot = true, IsStoreRoot = true },
+            NewCredential(auth.AccessKey, rootId, rootId, rootId) with { IsAccountRoot = true, IsStoreRoot = true },
             cancellationToken);
-        foreach (var user in auth.Users)
+        foreach (var user in users)
         {
             if (user.Account is null)
             {
@@ -42,16 +44,16 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
                 cancellationToken);
         }
 
-        foreach (var user in auth.Users.Where(user => user.Account is not null).GroupBy(user => (user.Account, user.Id)))
+        foreach (var user in users.Where(user => user.Account is not null).GroupBy(user => (user.Account, user.Id)))
         {
-            // A user with two keys stands there twice.
+            // A user with two access keys has two entries.
             await SeedPoliciesAsync(user.Key.Account!, user.Key.Id, [.. user.SelectMany(entry => entry.Policies)], cancellationToken);
         }
 
         await UpdateStoredKeysAsync([auth.AccessKey, .. auth.Users.Select(user => user.AccessKey)], cancellationToken);
         foreach (var bucket in options.Server.Buckets)
         {
-            await SeedBucketAsync(bucket, cancellationToken);
+            await SeedBucketAsync(bucket, rootId, cancellationToken);
         }
     }
 
@@ -79,9 +81,12 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
         var context = StoreCredentialLookup.ContextOf(wanted.AccessKey);
         if (await metadata.FindCredentialAsync(wanted.AccessKey, cancellationToken) is { } present)
         {
-            wanted = wanted with { CreatedAt = present.CreatedAt, WrappedSecret = present.WrappedSecret };
-            var known = rootKey.Unwrap(present.WrappedSecret.Span, context);
-            if (CryptographicOperations.FixedTimeEquals(known, Encoding.UTF8.GetBytes(secret)) && present == wanted)
+            var isSameSecret = CryptographicOperations.FixedTimeEquals(rootKey.Unwrap(present.WrappedSecret.Span, context), Encoding.UTF8.GetBytes(secret));
+
+            // A new creation time revokes the key's sessions. Tokens store whole seconds, so the time must be in a later second than any of them.
+            var changedAt = DateTimeOffset.FromUnixTimeSeconds(Math.Max(present.CreatedAt.ToUnixTimeSeconds(), wanted.CreatedAt.ToUnixTimeSeconds()) + 1);
+            wanted = wanted with { CreatedAt = isSameSecret && present.Active ? present.CreatedAt : changedAt, WrappedSecret = present.WrappedSecret };
+            if (present == wanted)
             {
                 return;
             }
@@ -91,7 +96,7 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
         await metadata.ExecuteAsync(new PutCredential { Time = time.GetUtcNow(), Credential = wanted }, cancellationToken);
     }
 
-    // What the configuration says replaces what it said before; policies of other names are whoever's put them there.
+    // Replaces only the inline policies that came from the configuration.
     private async Task SeedPoliciesAsync(string account, string user, ImmutableArray<string> policies, CancellationToken cancellationToken)
     {
         var wanted = policies.Select((document, number) => (Name: string.Create(CultureInfo.InvariantCulture, $"{PolicyPrefix}{number}"), document))
@@ -108,30 +113,17 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
         }
     }
 
-    // Disables what left the configuration, and lists each key with its owner, which the first releases did not.
+    // Disables keys that were removed from the configuration. Also adds each key to its owner's key list, which early releases did not maintain.
     private async Task UpdateStoredKeysAsync(HashSet<string> configured, CancellationToken cancellationToken)
     {
-        for (string? after = null; ;)
+        await foreach (var credential in metadata.EnumerateCredentialsAsync(cancellationToken))
         {
-            var page = await metadata.ListCredentialsAsync(after, PageSize, cancellationToken);
-            foreach (var credential in page)
+            var isRemoved = credential.Origin == CredentialOrigin.Configuration && !configured.Contains(credential.AccessKey);
+            var updated = isRemoved ? credential with { Active = false, IsStoreRoot = false } : credential;
+            if (updated != credential || !await IsListedAsync(credential, cancellationToken))
             {
-                var isStale = credential.Origin == CredentialOrigin.Configuration && (credential.Active || credential.IsStoreRoot);
-                var kept = isStale && !configured.Contains(credential.AccessKey)
-                    ? credential with { Active = false, IsStoreRoot = false }
-                    : credential;
-                if (kept != credential || !await IsListedAsync(credential, cancellationToken))
-                {
-                    await metadata.ExecuteAsync(new PutCredential { Time = time.GetUtcNow(), Credential = kept }, cancellationToken);
-                }
+                await metadata.ExecuteAsync(new PutCredential { Time = time.GetUtcNow(), Credential = updated }, cancellationToken);
             }
-
-            if (page.Length < PageSize)
-            {
-                return;
-            }
-
-            after = page[^1].AccessKey;
         }
     }
 
@@ -142,7 +134,7 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
         return owner is not null && owner.AccessKeys.Contains(credential.AccessKey);
     }
 
-    private async Task SeedBucketAsync(string name, CancellationToken cancellationToken)
+    private async Task SeedBucketAsync(string name, string ownerId, CancellationToken cancellationToken)
     {
         if (await metadata.FindBucketAsync(name, cancellationToken) is not null)
         {
@@ -153,8 +145,8 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
         {
             Name = name,
             Region = options.Server.Region,
-            OwnerId = options.Auth.AccessKey,
-            Acl = CannedAcl.Private(options.Auth.AccessKey),
+            OwnerId = ownerId,
+            Acl = CannedAcl.Private(ownerId),
         };
         await metadata.ExecuteAsync(new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket }, cancellationToken);
     }

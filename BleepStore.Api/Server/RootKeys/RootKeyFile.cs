@@ -7,39 +7,39 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Api.Server.RootKeys;
 
-/// <summary>Where the root key comes from: the environment, or a file of 64 hex digits that only its owner can read.</summary>
+/// <summary>Loads the root key from the environment or from a file of 64 hex digits, and manages the files of a rotation.</summary>
 internal static class RootKeyFile
 {
-    /// <summary>The environment variable that holds the key itself and wins over the file.</summary>
+    /// <summary>The environment variable that contains the key. It takes precedence over the file.</summary>
     public const string EnvironmentVariable = "BLEEPSTORE_ROOT_KEY";
 
     private const string NextSuffix = ".next";
     private const string FormerSuffix = ".previous";
 
-    /// <summary>Where the root key of a store is kept; null where it comes from the environment, or lives and dies with a store in memory.</summary>
+    /// <summary>Returns the key file's path, or null if the key comes from the environment or the store is in memory.</summary>
     public static string? PathOf(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata)
         => !string.IsNullOrEmpty(environment.Variables.GetValueOrDefault(EnvironmentVariable))
             || (!metadata.IsDurable && options.Encryption.RootKeyFile is null)
                 ? null
                 : options.RootKeyPath;
 
-    /// <summary>The root key of a configuration, for a command.</summary>
+    /// <summary>Loads the configured root key for a CLI command.</summary>
     /// <param name="options">The configuration.</param>
-    /// <param name="environment">May have the key itself.</param>
-    /// <param name="mayCreate">False once the store holds wrapped secrets.</param>
+    /// <param name="environment">The environment variables.</param>
+    /// <param name="mayCreate">False if the store already contains encrypted secrets.</param>
     /// <exception cref="RootKeyException">The key is missing or malformed.</exception>
     public static RootKey Open(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, bool mayCreate)
         => Open(options.RootKeyPath, FromEnvironment(options, environment), mayCreate);
 
-    /// <summary>The key that comes without a file: from the environment, or that of a cluster; null where there is a file.</summary>
+    /// <summary>Returns the key from the environment or derived from the cluster secret, or null if a key file is used.</summary>
     public static string? FromEnvironment(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
         => new HostEnvironmentValues { Variables = environment }.WithRootKeyOf(options).Variables.GetValueOrDefault(EnvironmentVariable);
 
-    /// <summary>The key of this store, with those of a rotation that was not finished or not yet confirmed by a start. A new one is durable before it is returned: nothing is ever wrapped by a lost key.</summary>
+    /// <summary>Loads the root key, including the next and previous keys of a rotation. A newly created key is durable before it is returned.</summary>
     /// <param name="path">The key file, <c>encryption.root_key_file</c>.</param>
     /// <param name="fromEnvironment">The value of <see cref="EnvironmentVariable"/>, null or empty when it is not set.</param>
-    /// <param name="mayCreate">False once the store holds wrapped secrets: a new key could not read them.</param>
-    /// <exception cref="RootKeyException">The key is missing or malformed: the start must stop.</exception>
+    /// <param name="mayCreate">False if the store already contains encrypted secrets, which a new key could not decrypt.</param>
+    /// <exception cref="RootKeyException">The key is missing or malformed.</exception>
     public static RootKey Open(string path, string? fromEnvironment, bool mayCreate)
     {
         if (!string.IsNullOrEmpty(fromEnvironment))
@@ -61,7 +61,7 @@ internal static class RootKeyFile
 
             if (mayCreate)
             {
-                // A process may have made it just before it died; nothing is wrapped yet, and nothing may be before its name is durable.
+                // An earlier process may have crashed right after creating the file. Make it durable before it encrypts anything.
                 TrySyncDirectoryOf(path);
             }
 
@@ -69,32 +69,32 @@ internal static class RootKeyFile
         }
 
         return mayCreate ? Create(path) : throw new RootKeyException(
-            $"The store holds secrets that are wrapped by a root key, but there is no root key file {path}: "
-            + $"restore it from its backup or set {EnvironmentVariable}.");
+            $"The store contains encrypted secrets, but there is no root key file {path}. "
+            + $"Restore it from a backup or set {EnvironmentVariable}.");
     }
 
-    /// <summary>Puts a key that a backup brought where the store will look for it; durable on return.</summary>
-    /// <exception cref="RootKeyException">There is another, or it cannot be written.</exception>
+    /// <summary>Durably writes a key that was restored from a backup.</summary>
+    /// <exception cref="RootKeyException">The file already exists or cannot be written.</exception>
     public static void Restore(string path, RootKey key)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         Write(path, key.ToHex());
     }
 
-    /// <summary>True while a rotation is not finished: its key wraps already, and stands beside the one in force.</summary>
+    /// <summary>Returns whether a rotation is unfinished.</summary>
     public static bool IsRotating(string path) => File.Exists(path + NextSuffix);
 
-    /// <summary>True until a start has seen that the key before the last rotation is needed no more.</summary>
+    /// <summary>Returns whether the previous key still exists. It is kept from a rotation until the next startup.</summary>
     public static bool HasFormer(string path) => File.Exists(path + FormerSuffix);
 
-    /// <summary>Puts the key of a rotation beside the one in force; durable on return, so that it may wrap.</summary>
-    /// <exception cref="RootKeyException">It cannot be written; nothing has changed.</exception>
-    public static void WriteNext(string path, RootKey next) => Write(path + NextSuffix, next.ToHex());
+    /// <summary>Loads the new key of an unfinished rotation, or durably creates one.</summary>
+    /// <exception cref="RootKeyException">The file cannot be read or written.</exception>
+    public static RootKey OpenNext(string path) => Read(path + NextSuffix) ?? Create(path + NextSuffix);
 
     /// <summary>
-    /// Puts the key of a rotation in the place of the one before, when that is needed no more; it is kept until a start has confirmed so.
+    /// Makes the new key the current key, and keeps the current key as the previous key.
     /// </summary>
-    /// <exception cref="RootKeyException">The files cannot be changed; all keys are still there.</exception>
+    /// <exception cref="RootKeyException">The files cannot be changed. No key is lost.</exception>
     public static void Promote(string path)
     {
         try
@@ -109,18 +109,23 @@ internal static class RootKeyFile
         }
     }
 
-    /// <summary>Removes the key before the last rotation.</summary>
-    /// <exception cref="RootKeyException">It cannot be removed.</exception>
-    public static void RemoveFormer(string path)
+    /// <summary>Deletes the previous key.</summary>
+    /// <exception cref="RootKeyException">The file cannot be deleted.</exception>
+    public static void RemoveFormer(string path) => Remove(path + FormerSuffix);
+
+    /// <summary>Deletes the new key of a rotation that was abandoned before it encrypted anything.</summary>
+    public static void RemoveNext(string path) => Remove(path + NextSuffix);
+
+    private static void Remove(string path)
     {
         try
         {
-            File.Delete(path + FormerSuffix);
+            File.Delete(path);
             SyncDirectoryOf(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RootKeyException($"The root key file {path}{FormerSuffix} cannot be removed: {e.Message}", e);
+            throw new RootKeyException($"The root key file {path} cannot be removed: {e.Message}", e);
         }
     }
 
@@ -140,7 +145,7 @@ internal static class RootKeyFile
         }
     }
 
-    // A directory that this process may not read is whoever's who brought the key.
+    // An unreadable directory means that the operator provided the key, so this process does not need to sync it.
     private static void TrySyncDirectoryOf(string path)
     {
         try
@@ -164,7 +169,7 @@ internal static class RootKeyFile
         var unfinished = path + ".new";
         try
         {
-            // Whatever a crash left here was never in use. CreateNew follows no symbolic link.
+            // A file left by a crash was never used. CreateNew does not follow symbolic links.
             File.Delete(unfinished);
             var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
             if (!OperatingSystem.IsWindows())
@@ -183,11 +188,11 @@ internal static class RootKeyFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RootKeyException($"The root key file {path} cannot be made: {e.Message}", e);
+            throw new RootKeyException($"The root key file {path} cannot be created: {e.Message}", e);
         }
     }
 
-    // The name of a new file is durable only when its directory was synced.
+    // A new file is durable only after its directory is synced.
     private static void SyncDirectoryOf(string path)
     {
         using var directory = new PhysicalFileSystem().OpenDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);

@@ -12,48 +12,49 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Server.RootKeys;
 
 /// <summary>
-/// Replaces the root key while the store is in use. The next key is durable in its own file before it wraps anything; then every row is wrapped
-/// anew; only then it takes the place of the one before, which is kept until the next start has found no row that needs it: what was wrapped
-/// before the change and committed after it is among those. Killed anywhere, the next start has every key it needs and goes on.
+/// Rotates the root key online: writes the new key to its own file, re-encrypts every secret, and then replaces the key file.
+/// The previous key is kept until the next startup, because a request in flight can still commit a secret that it encrypted.
+/// After a crash at any step, the next startup has every key it needs and finishes the rotation.
 /// </summary>
 internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, string? path, ICrashPoints crashPoints, TimeProvider time) : IDisposable
 {
     private const int PageSize = 1000;
 
     private readonly SemaphoreSlim _turn = new(initialCount: 1);
+    private readonly SharedKeyGuard _guard = new(metadata, time);
 
-    /// <summary>File of the root key; null where it comes from the environment or lives in memory alone.</summary>
+    /// <summary>The key file, or null if the key comes from the environment or the store is in memory.</summary>
     public string? Path { get; } = path;
 
-    /// <summary>The rotation of an opened store.</summary>
     public static RootKeyRotation Of(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, RootKey rootKey)
         => new(metadata, rootKey, RootKeyFile.PathOf(options, environment, metadata), environment.CrashPoints, environment.Time);
 
-    /// <summary>Makes a new root key and wraps everything by it; the answer is how many rows that were.</summary>
-    /// <exception cref="RootKeyException">The key has no file, or the files cannot be changed.</exception>
-    public async Task<int> RotateAsync(CancellationToken cancellationToken)
+    /// <summary>Generates a new root key and returns the number of re-encrypted rows. <paramref name="force"/> ignores stopped servers.</summary>
+    /// <exception cref="RootKeyException">The key has no file, another server needs it, or the files cannot be changed.</exception>
+    public async Task<int> RotateAsync(bool force, CancellationToken cancellationToken)
     {
         if (Path is null)
         {
             throw new RootKeyException(
-                $"The root key comes from {RootKeyFile.EnvironmentVariable}, or the store lives in memory: only one that has a file can be rotated.");
+                $"Only a root key file can be rotated. This key comes from {RootKeyFile.EnvironmentVariable} or cluster.secret, or the store is in memory.");
         }
 
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            // What a rotation before this one left for the next start to confirm is confirmed now: its key is about to be overwritten.
+            await _guard.EnsureExclusiveAsync(force, cancellationToken);
+
+            // The previous key is about to be overwritten, so first re-encrypt any row that still uses it.
             var rewrapped = await RewrapAllAsync(cancellationToken);
-            if (!RootKeyFile.IsRotating(Path))
+            var next = RootKeyFile.OpenNext(Path);
+            crashPoints.Hit("root-key.written");
+            if (next.Id != rootKey.Id)
             {
-                var next = RootKey.Generate();
-                RootKeyFile.WriteNext(Path, next);
-                crashPoints.Hit("root-key.written");
-                rootKey.Succeed(next);
+                await BeginAsync(Path, next, force, cancellationToken);
                 rewrapped += await RewrapAllAsync(cancellationToken);
             }
 
-            Promote(Path);
+            await PromoteAsync(Path, cancellationToken);
             return rewrapped;
         }
         finally
@@ -62,10 +63,11 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         }
     }
 
-    /// <summary>Finishes, before anything is served, what the last process began: a rotation, and the removal of a key that is needed no more.</summary>
-    /// <exception cref="RootKeyException">The files cannot be changed.</exception>
+    /// <summary>Finishes an interrupted rotation and deletes the previous key. Call this before serving requests.</summary>
+    /// <exception cref="RootKeyException">The files cannot be changed, or another server is rotating the key.</exception>
     public async Task FinishAsync(CancellationToken cancellationToken)
     {
+        await _guard.JoinAsync(rootKey, Path, cancellationToken);
         if (Path is null || !(RootKeyFile.IsRotating(Path) || RootKeyFile.HasFormer(Path)))
         {
             return;
@@ -74,7 +76,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         await RewrapAllAsync(cancellationToken);
         if (RootKeyFile.IsRotating(Path))
         {
-            Promote(Path);
+            await PromoteAsync(Path, cancellationToken);
         }
 
         RootKeyFile.RemoveFormer(Path);
@@ -82,8 +84,27 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
 
     public void Dispose() => _turn.Dispose();
 
-    private void Promote(string path)
+    private async Task BeginAsync(string path, RootKey next, bool force, CancellationToken cancellationToken)
     {
+        await _guard.AcquireAsync(next, cancellationToken);
+        try
+        {
+            await _guard.EnsureExclusiveAsync(force, cancellationToken);
+        }
+        catch (RootKeyException)
+        {
+            // Another server has just started. The new key has not encrypted anything yet.
+            await _guard.ReleaseAsync(cancellationToken);
+            RootKeyFile.RemoveNext(path);
+            throw;
+        }
+
+        rootKey.Succeed(next);
+    }
+
+    private async Task PromoteAsync(string path, CancellationToken cancellationToken)
+    {
+        await _guard.ReleaseAsync(cancellationToken);
         crashPoints.Hit("root-key.rewrapped");
         RootKeyFile.Promote(path);
         crashPoints.Hit("root-key.promoted");
@@ -98,7 +119,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
             var old = page.Where(row => !rootKey.IsWrappedByIt(row.WrappedSecret.Span)).ToImmutableArray();
             count += old.Length;
 
-            // Together, so that they share commits; one that was changed meanwhile was wrapped by whoever changed it.
+            // Concurrent commands share a commit. A row that has changed in the meantime is skipped.
             await Task.WhenAll(old.Select(row => RewrapAsync(row, cancellationToken)));
             crashPoints.Hit("root-key.page");
             if (page.Length < PageSize)

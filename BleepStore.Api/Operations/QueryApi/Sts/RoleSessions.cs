@@ -57,7 +57,7 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
             SourceIdentity = terms.SourceIdentity,
             Identity = terms.Identity?.ForSession(),
         };
-        var grant = SessionIssuer.Issue(role.AccountId, role, session, parentAccessKey: null);
+        var grant = SessionIssuer.Issue(role.AccountId, role, session, (request.Sender as Caller.Account)?.SourceKey);
         return QueryAnswer.Of(xml =>
         {
             issuer.Write(xml, grant);

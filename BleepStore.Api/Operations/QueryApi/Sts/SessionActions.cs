@@ -36,7 +36,7 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
         }
 
         var session = issuer.Begin(SessionKind.Own, "", SecondsOf(request));
-        var grant = SessionIssuer.Issue(request.AccountId, user, session, request.Caller.AccessKey);
+        var grant = SessionIssuer.Issue(request.AccountId, user, session, request.Caller.SourceKey);
         return QueryAnswer.Of(xml => issuer.Write(xml, grant));
     }
 
@@ -66,7 +66,7 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
             Policies = policies ?? [],
             Tags = tags,
         };
-        var grant = SessionIssuer.Issue(request.AccountId, user, session, request.Caller.AccessKey);
+        var grant = SessionIssuer.Issue(request.AccountId, user, session, request.Caller.SourceKey);
         return QueryAnswer.Of(xml =>
         {
             issuer.Write(xml, grant);

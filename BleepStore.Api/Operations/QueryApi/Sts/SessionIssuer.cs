@@ -21,13 +21,14 @@ internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
     }
 
     /// <summary>New credentials for a session of that user or role; null for the account's root.</summary>
-    public static SessionGrant Issue(string accountId, IdentityRecord? principal, CallerSession session, string? parentAccessKey) => new(
+    public static SessionGrant Issue(string accountId, IdentityRecord? principal, CallerSession session, SourceKey? parent) => new(
         "ASIA" + RandomNumberGenerator.GetString(KeyAlphabet, 16), RandomNumberGenerator.GetString(SecretAlphabet, 40), accountId, session)
     {
         PrincipalKind = principal?.Kind ?? IdentityKind.AccountRoot,
         Principal = principal?.Name ?? "",
         PrincipalId = principal?.Id ?? "",
-        ParentAccessKey = parentAccessKey,
+        ParentAccessKey = parent?.AccessKey,
+        ParentFingerprint = parent?.Fingerprint,
     };
 
     /// <summary>The credentials with their token.</summary>

@@ -1,0 +1,26 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace BleepStore.Api.Authentication.Signatures;
+
+/// <summary>Identifies a long-term access key and its current secret. A session is valid only while its source key is active and unchanged.</summary>
+/// <param name="AccessKey">The long-term access key.</param>
+/// <param name="CreatedAt">When the secret was set.</param>
+/// <param name="Fingerprint">A hash of the secret and <paramref name="CreatedAt"/>, so that restoring an old secret does not revive its sessions.</param>
+internal sealed record SourceKey(string AccessKey, DateTimeOffset CreatedAt, string Fingerprint)
+{
+    private const int FingerprintBytes = 12;
+
+    public static SourceKey Create(string accessKey, string secret, DateTimeOffset createdAt)
+    {
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{createdAt.ToUnixTimeMilliseconds()}/{secret}")));
+        return new SourceKey(accessKey, createdAt, Convert.ToBase64String(hash, 0, FingerprintBytes));
+    }
+
+    /// <summary>Returns whether a session was requested with this secret. Tokens from earlier releases have no fingerprint and are judged by time.</summary>
+    public bool Issued(CallerSession session, string? fingerprint)
+        => fingerprint is null ? session.IssuedAt.ToUnixTimeSeconds() >= CreatedAt.ToUnixTimeSeconds() : fingerprint == Fingerprint;
+
+    public override string ToString() => AccessKey;
+}

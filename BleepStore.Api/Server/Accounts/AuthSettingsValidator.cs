@@ -1,0 +1,53 @@
+using System.Text;
+using BleepStore.Api.Authentication.Identities;
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Server.Accounts;
+
+/// <summary>Checks the <c>auth</c> settings against the stored credentials before startup applies them. Writes nothing.</summary>
+internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options)
+{
+    /// <exception cref="ConfigurationException">Applying the settings would expose the store or lock out an account.</exception>
+    public async Task ValidateAsync(CancellationToken cancellationToken)
+    {
+        var auth = options.Auth;
+        if (!IsSet("auth.secret_key") && await metadata.EnumerateCredentialsAsync(cancellationToken).AnyAsync(WouldBeLostToDefaults, cancellationToken))
+        {
+            throw new ConfigurationException(
+                "auth.secret_key is not set, but this store has its own credentials. Starting would replace them with the well-known default credentials. "
+                + "Start the server with the store's auth settings. To replace the root credentials, set auth.access_key and auth.secret_key explicitly.");
+        }
+
+        var root = await RootAccount.ResolveAsync(metadata, auth.AccessKey, cancellationToken);
+        if (await metadata.FindCredentialAsync(auth.AccessKey, cancellationToken) is { Active: true } existing && existing.AccountId != root.Id)
+        {
+            throw new ConfigurationException(
+                $"auth.access_key = {auth.AccessKey}: this access key belongs to the account {existing.AccountId}. Choose a different root access key.");
+        }
+
+        HashSet<string> accounts = [root.Id, auth.AccessKey, .. auth.Users.Where(user => user.Account is null).Select(user => user.Id)];
+        if (auth.Users.FirstOrDefault(user => user.Account is not null && !accounts.Contains(user.Account)) is { } invalid)
+        {
+            throw new ConfigurationException(
+                $"{invalid.Entry}.account = {invalid.Account}: must be the ID of the root account ({root.Id}) or of an account in auth.users.");
+        }
+    }
+
+    private bool WouldBeLostToDefaults(CredentialRecord credential)
+    {
+        if (credential.IsStoreRoot)
+        {
+            var secret = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
+            return Encoding.UTF8.GetString(secret) != CredentialOptions.DefaultSecretKey
+                || (!IsSet("auth.access_key") && credential.AccessKey != CredentialOptions.DefaultAccessKey);
+        }
+
+        // A server without any auth settings would also disable the configured users of the other servers.
+        return metadata.IsShared && options.Auth.Users.IsEmpty && credential is { Active: true, Origin: CredentialOrigin.Configuration };
+    }
+
+    private bool IsSet(string key) => options.Effective.Any(setting => setting.Key == key && setting.Origin is not null);
+}

@@ -1,0 +1,47 @@
+using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Server.Accounts;
+
+/// <summary>Moves a bucket to another account, with the object versions and multipart uploads that the previous owner has in it.</summary>
+internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry readers, TimeProvider time)
+{
+    // Concurrent commands share a commit. The limit leaves capacity in the command queue for clients.
+    private const int BatchSize = 64;
+
+    private readonly StoreWalk _walk = new(metadata, readers);
+
+    public IAsyncEnumerable<BucketRecord> ListOwnedAsync(string accountId, CancellationToken cancellationToken)
+        => _walk.BucketsAsync(cancellationToken).Where(bucket => bucket.OwnerId == accountId);
+
+    /// <summary>Reassigns one bucket. Safe to repeat after an interruption.</summary>
+    public async Task ReassignAsync(BucketRecord bucket, OwnerChange change, CancellationToken cancellationToken)
+    {
+        // The contents go first, so that a repeated run still finds an unfinished bucket under its previous owner.
+        await ReassignContentsAsync(bucket.BucketId, change, cancellationToken);
+        await metadata.ExecuteAsync(new ReassignBucket(bucket.Name, bucket.BucketId, change) { Time = time.GetUtcNow() }, cancellationToken);
+
+        // The previous owner could still write during the first pass.
+        await ReassignContentsAsync(bucket.BucketId, change, cancellationToken);
+    }
+
+    private async Task ReassignContentsAsync(long bucketId, OwnerChange change, CancellationToken cancellationToken)
+    {
+        await foreach (var upload in _walk.UploadsAsync(bucketId, cancellationToken))
+        {
+            await metadata.ExecuteAsync(new ReassignUpload(bucketId, upload.Key, upload.UploadId, change) { Time = time.GetUtcNow() }, cancellationToken);
+        }
+
+        await foreach (var page in _walk.VersionsAsync(bucketId, cancellationToken))
+        {
+            var commands = page.Where(row => change.Affects(row.Version.Acl))
+                .Select(row => new ReassignVersion(bucketId, row.Version.Key, row.Version.Order, change) { Time = time.GetUtcNow() });
+            foreach (var batch in commands.Chunk(BatchSize))
+            {
+                await Task.WhenAll(batch.Select(command => metadata.ExecuteAsync(command, cancellationToken).AsTask()));
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Server.Accounts;
+
+/// <summary>The account of the root credential. Its ID is the store's first root access key and does not change when the key does.</summary>
+internal sealed record RootAccount(string Id)
+{
+    private const int PageSize = 1000;
+
+    /// <summary>Determines the root account for the configured access key. Writes nothing.</summary>
+    public static async Task<RootAccount> ResolveAsync(IMetadataStore metadata, string accessKey, CancellationToken cancellationToken)
+    {
+        var configured = await metadata.FindCredentialAsync(accessKey, cancellationToken);
+        if (configured is { IsStoreRoot: true })
+        {
+            return new RootAccount(configured.AccountId);
+        }
+
+        var current = await metadata.EnumerateCredentialsAsync(cancellationToken).FirstOrDefaultAsync(key => key.IsStoreRoot, cancellationToken);
+        if (current is null)
+        {
+            return new RootAccount(await FindImportedAccountAsync(metadata, accessKey, cancellationToken) ?? accessKey);
+        }
+
+        // Earlier releases created an account for each root access key. Restoring the old key restores its account, unless that would hide buckets.
+        var isRestored = configured is { Active: false, IsAccountRoot: true, Origin: CredentialOrigin.Configuration }
+            && !await OwnsBucketsAsync(current.AccountId)
+            && await OwnsBucketsAsync(accessKey);
+        return new RootAccount(isRestored ? accessKey : current.AccountId);
+
+        async Task<bool> OwnsBucketsAsync(string accountId) => !(await metadata.ListBucketsAsync(accountId, "", after: null, limit: 1, cancellationToken)).IsEmpty;
+    }
+
+    // Importing an export without secrets creates no credentials, but each account still lists its access keys.
+    private static async Task<string?> FindImportedAccountAsync(IMetadataStore metadata, string accessKey, CancellationToken cancellationToken)
+    {
+        for (string? after = null; ;)
+        {
+            var page = await metadata.ListAccountsAsync(after, PageSize, cancellationToken);
+            foreach (var account in page)
+            {
+                if (await metadata.FindIdentityAsync(account.Id, IdentityKind.AccountRoot, "", cancellationToken) is { } root && root.AccessKeys.Contains(accessKey))
+                {
+                    return account.Id;
+                }
+            }
+
+            if (page.Length < PageSize)
+            {
+                return null;
+            }
+
+            after = page[^1].Id;
+        }
+    }
+}

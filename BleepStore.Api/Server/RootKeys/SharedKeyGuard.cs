@@ -1,0 +1,72 @@
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+
+namespace BleepStore.Api.Server.RootKeys;
+
+/// <summary>
+/// Prevents a root key rotation from locking out the other servers of a shared store, each of which has its own copy of the key.
+/// Does nothing if the metadata engine is not shared.
+/// </summary>
+/// <remarks>
+/// A rotation publishes the new key's ID and then looks for other servers. A starting server registers itself and then reads the ID.
+/// If the two overlap, at least one of them detects the other.
+/// </remarks>
+internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
+{
+    private const string NextKeyProperty = "root-key.next";
+    private const string LocationProperty = "root-key.location";
+    private const string MultipleLocations = "multiple";
+
+    /// <summary>Records where a starting server keeps its key. Call this after the server has registered its boot.</summary>
+    /// <exception cref="RootKeyException">A rotation is in progress and this server does not have the new key.</exception>
+    public async Task JoinAsync(RootKey key, string? path, CancellationToken cancellationToken)
+    {
+        if (metadata.IsShared && await metadata.FindPropertyAsync(NextKeyProperty, cancellationToken) is { } next && next != key.Id)
+        {
+            throw new RootKeyException(
+                $"Another server is rotating the root key to {next}. Let it finish, or restart it if it stopped. Then copy its root key file to this server.");
+        }
+
+        var location = $"{Environment.MachineName}:{(path is null ? "" : Path.GetFullPath(path))}";
+        await UpdateAsync(LocationProperty, known => known is null || known == location ? location : MultipleLocations, cancellationToken);
+    }
+
+    /// <summary>Throws <see cref="RootKeyException"/> if another server depends on the current key.</summary>
+    /// <param name="force">True to ignore stopped servers.</param>
+    public async Task EnsureExclusiveAsync(bool force, CancellationToken cancellationToken)
+    {
+        var (_, servers) = await metadata.ListServersAsync(cancellationToken);
+        if (servers.Length > 1)
+        {
+            throw new RootKeyException(
+                $"The root key was not rotated: {servers.Length} servers are using this store, and only this one would have the new key. "
+                + "Stop the other servers, run 'bleepstore key rotate --force', and copy the new key file to them. A cluster with several nodes cannot rotate its key.");
+        }
+
+        if (!force && await metadata.FindPropertyAsync(LocationProperty, cancellationToken) == MultipleLocations)
+        {
+            throw new RootKeyException(
+                "The root key was not rotated: other servers have used this store and could not start with their copy of the old key. "
+                + "Run 'bleepstore key rotate --force', and then copy the new key file to them.");
+        }
+    }
+
+    /// <summary>Keeps servers that do not have <paramref name="next"/> from starting until <see cref="ReleaseAsync"/> is called.</summary>
+    public Task AcquireAsync(RootKey next, CancellationToken cancellationToken) => UpdateAsync(NextKeyProperty, _ => next.Id, cancellationToken);
+
+    public Task ReleaseAsync(CancellationToken cancellationToken) => UpdateAsync(NextKeyProperty, _ => null, cancellationToken);
+
+    private async Task UpdateAsync(string name, Func<string?, string?> update, CancellationToken cancellationToken)
+    {
+        while (metadata.IsShared)
+        {
+            var current = await metadata.FindPropertyAsync(name, cancellationToken);
+            var command = new UpdateProperty { Time = time.GetUtcNow(), Name = name, Expected = current, Value = update(current) };
+            if (command.Value == current || await metadata.ExecuteAsync(command, cancellationToken))
+            {
+                return;
+            }
+        }
+    }
+}

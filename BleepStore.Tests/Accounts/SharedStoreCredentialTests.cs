@@ -1,0 +1,81 @@
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Server.RootKeys;
+using BleepStore.Metadata;
+using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Metadata;
+using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.QueryApi;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Accounts;
+
+/// <summary>One server of a shared store cannot break authentication on the other servers.</summary>
+public sealed class SharedStoreCredentialTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly string _schema = SharedEngines.NewName("keys");
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _directory.Dispose();
+
+    [Theory]
+    [InlineData("production-secret")]
+    [InlineData(CredentialOptions.DefaultSecretKey)]
+    public async Task A_server_without_auth_settings_does_not_start(string secret)
+    {
+        await using var production = await StartAsync("one", options => options.Set("auth.secret_key", secret).AddUser("app", "app-secret"));
+
+        await Should.ThrowAsync<ConfigurationException>(() => StartAsync("one"));
+
+        (await new QueryClient(production).S3Async("GET", "/")).Status.ShouldBe(200);
+        (await new QueryClient(production, "app", "app-secret").S3Async("GET", "/")).Status.ShouldBe(200);
+        (await production.Services.GetRequiredService<IMetadataStore>().ListServersAsync(Token)).Servers.ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public async Task Rotation_is_rejected_while_another_server_needs_the_old_key()
+    {
+        await using var one = await StartAsync("one");
+        var rotation = one.Services.GetRequiredService<RootKeyRotation>();
+        (await rotation.RotateAsync(force: false, Token)).ShouldBePositive();
+        File.Copy(KeyFile("one"), KeyFile("two"));
+        await using (var two = await StartAsync("two"))
+        {
+            (await Should.ThrowAsync<RootKeyException>(() => rotation.RotateAsync(force: true, Token))).Message.ShouldContain("2 servers");
+            (await new QueryClient(two).S3Async("GET", "/")).Status.ShouldBe(200);
+        }
+
+        (await Should.ThrowAsync<RootKeyException>(() => rotation.RotateAsync(force: false, Token))).Message.ShouldContain("other servers have used");
+        RootKeyFile.IsRotating(KeyFile("one")).ShouldBeFalse();
+
+        await rotation.RotateAsync(force: true, Token);
+        File.Copy(KeyFile("one"), KeyFile("two"), overwrite: true);
+        await using var restarted = await StartAsync("two");
+        (await new QueryClient(restarted).S3Async("GET", "/")).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public async Task A_server_without_the_new_key_does_not_start_during_a_rotation()
+    {
+        await using var one = await StartAsync("one");
+        await new SharedKeyGuard(one.Services.GetRequiredService<IMetadataStore>(), TimeProvider.System).AcquireAsync(RootKey.Generate(), Token);
+
+        (await Should.ThrowAsync<StartException>(() => StartAsync("one"))).Message.ShouldContain("is rotating the root key");
+    }
+
+    private string KeyFile(string name) => Path.Join(_directory.Path, name + ".key");
+
+    private async Task<TestServer> StartAsync(string name, Action<TestServerOptions>? configure = null)
+    {
+        var postgres = await SharedDatabases.GetPostgresAsync();
+        return await TestServer.StartAsync(options =>
+        {
+            options.Set("metadata.engine", "postgres").Set("metadata.postgres.connection_string", postgres.ConnectionString)
+                .Set("metadata.postgres.schema", _schema).Set("encryption.root_key_file", KeyFile(name));
+            configure?.Invoke(options);
+        });
+    }
+}
