@@ -4,19 +4,18 @@ using BleepStore.Metadata.Engines;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// The one thread that writes: takes whatever commands wait, commits them as one transaction, and only then tells their outcomes. After
-/// any error it
-/// rolls back, tells nothing, and applies the commands one by one, so that one cannot harm another.
+/// The single writer thread. It group-commits queued commands and acknowledges them only after the commit. If a batch fails, it rolls back and
+/// retries each command individually to isolate the failure.
 /// </summary>
 internal sealed class SqliteCommitter
 {
-    /// <summary>Commands in one transaction.</summary>
+    /// <summary>The maximum number of commands per transaction.</summary>
     private const int BatchCount = 256;
 
-    /// <summary>Estimated bytes in one transaction.</summary>
+    /// <summary>The maximum estimated size of a transaction.</summary>
     private const long BatchBytes = 4L << 20;
 
-    /// <summary>Steps in which free pages go back to the file system before commands get their turn.</summary>
+    /// <summary>The maximum number of incremental vacuum rounds before commands resume.</summary>
     private const int RecoveryRounds = 16;
 
     private readonly SqliteWriter _writer;
@@ -48,18 +47,18 @@ internal sealed class SqliteCommitter
     /// <summary>Sequence of the last command that queries see.</summary>
     public long PublishedSequence => Volatile.Read(ref _published);
 
-    /// <summary>Ends when the queue is closed and its commands are done.</summary>
+    /// <summary>Completes when the queue is closed and drained.</summary>
     public Task Ended => _ended.Task;
 
     /// <summary>The first corruption error that a command encountered, if any.</summary>
     public SqliteEngineException? Corruption { get; private set; }
 
-    /// <summary>Throws what keeps the committer from serving commands.</summary>
+    /// <summary>Throws if the committer has failed or stopped.</summary>
     public void CheckHealth()
     {
         if (_failure is { } failure)
         {
-            throw new MetadataUnavailableException("Metadata commands are no longer applied.", outcomeUnknown: false, failure);
+            throw new MetadataUnavailableException("The metadata store has stopped accepting writes.", outcomeUnknown: false, failure);
         }
 
         if (_ended.Task.IsCompleted)
@@ -84,7 +83,7 @@ internal sealed class SqliteCommitter
                 BetweenBatches(_writer.CheckpointWhenDue);
             }
         }
-#pragma warning disable CA1031 // Nobody is above this frame; the process ends with what it was.
+#pragma warning disable CA1031 // Top-level handler: the error is reported and the process exits.
         catch (Exception error)
         {
             Die("The metadata committer failed", error);
@@ -93,7 +92,7 @@ internal sealed class SqliteCommitter
 
         if (_failure is { } failure)
         {
-            // Nothing is applied any more, so whoever waits gets a definite answer.
+            // The remaining commands will never run, so fail them as definitely not applied.
             do
             {
                 _batch.ForEach(pending => pending.Fail(Unavailable(failure, outcomeUnknown: false)));
@@ -129,7 +128,7 @@ internal sealed class SqliteCommitter
     {
         if (_reserve.IsMissing && !pending.FreesSpace)
         {
-            pending.Fail(new MetadataFullException("There is no room for more metadata: only commands that free bytes run."));
+            pending.Fail(new MetadataFullException("Not enough free space to write metadata. Only operations that free space are allowed."));
             return;
         }
 
@@ -139,7 +138,7 @@ internal sealed class SqliteCommitter
         {
             if (!hadReserve)
             {
-                // Somebody else took the reserve's room: what is left is to begin the journal anew.
+                // The released reserve has been used up. Resetting the WAL is the only way left to get space.
                 RecoverSpace();
             }
 
@@ -153,10 +152,7 @@ internal sealed class SqliteCommitter
         }
     }
 
-    /// <summary>
-    /// Commits the first commands, as many as its time allows, as one transaction and tells their outcomes; or rolls back, tells nothing, and gives
-    /// the error.
-    /// </summary>
+    /// <summary>Commits and completes as many leading commands as fit in the batch time. On failure, rolls back and returns the error.</summary>
     private Exception? TryCommit(ReadOnlySpan<PendingCommand> commands, out int applied)
     {
         var transaction = _writer.Transaction;
@@ -180,7 +176,7 @@ internal sealed class SqliteCommitter
             _crashPoint("commit.before");
             transaction.Commit();
         }
-#pragma warning disable CA1031 // A bug in one command is that command's failure, told after it failed alone too.
+#pragma warning disable CA1031 // The batch is retried command by command, so only the faulty command fails.
         catch (Exception error)
         {
             return Undo(error, committing, commands[..Math.Min(applied + 1, commands.Length)]);
@@ -206,7 +202,7 @@ internal sealed class SqliteCommitter
 
         if (error is SqliteEngineException engine && (engine.IsFailedSync || (committing && engine.IsInputOutput)))
         {
-            // The journal may or may not hold the commit: only a restart tells, so nobody may be told anything definite.
+            // The WAL may or may not contain the commit. Only a restart can determine that, so report an unknown outcome.
             Die("Metadata could not be made durable", error);
             foreach (var pending in commands)
             {
@@ -234,9 +230,7 @@ internal sealed class SqliteCommitter
         return error;
     }
 
-    /// <summary>
-    /// While the reserve is missing: folds the journal, gives free pages back, and makes the reserve anew as soon as there is room.
-    /// </summary>
+    /// <summary>Vacuums free pages and checkpoints the WAL, then restores the reserve if space allows.</summary>
     private void RecoverSpace()
     {
         BetweenBatches(() =>
@@ -268,7 +262,7 @@ internal sealed class SqliteCommitter
         }
         catch (SqliteEngineException)
         {
-            // Nothing is lost: what the journal holds stays there until the next time.
+            // No data is lost: it stays in the WAL until the next checkpoint.
         }
     }
 
@@ -280,5 +274,5 @@ internal sealed class SqliteCommitter
     }
 
     private static MetadataUnavailableException Unavailable(Exception error, bool outcomeUnknown)
-        => new("Metadata commands are no longer applied.", outcomeUnknown, error);
+        => new("The metadata store has stopped accepting writes.", outcomeUnknown, error);
 }

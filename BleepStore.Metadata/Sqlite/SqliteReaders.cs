@@ -4,20 +4,19 @@ using System.Text;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// The connections that queries run on. A query keeps a processor busy, so more than a few at once end no sooner: they would only hold more pages of
-/// the database and more pages of listings in memory at the same time. The others wait for their turn.
+/// A bounded pool of reader connections. Queries are mostly CPU-bound, so higher concurrency would increase memory use without improving throughput.
 /// </summary>
 /// <typeparam name="TQueries">The queries of one connection.</typeparam>
 /// <param name="path">The database.</param>
-/// <param name="prepare">Makes the queries of a new connection.</param>
-/// <param name="isReadOnly">True where nobody writes, and no file may be changed.</param>
-/// <param name="isFrozen">True to answer all queries from the state that the first one sees, on one connection.</param>
+/// <param name="prepare">Prepares the queries for a new connection.</param>
+/// <param name="isReadOnly">True if the store is read-only and no file may be modified.</param>
+/// <param name="isFrozen">True to serve all queries from one snapshot on a single connection.</param>
 internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, TQueries> prepare, bool isReadOnly, bool isFrozen = false) : IDisposable
     where TQueries : ISqliteQueries
 {
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
-    // Twice the processors, for the queries that wait for the disk. Holds no handle as it is used here, so that it needs no end.
+    // Twice the CPU count, to allow for queries blocked on I/O. SemaphoreSlim needs no disposal unless its wait handle is used.
 #pragma warning disable CA2213
     private readonly SemaphoreSlim _turns = new(isFrozen ? 1 : Math.Max(4, 2 * Environment.ProcessorCount));
 #pragma warning restore CA2213
@@ -25,13 +24,12 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
     private volatile bool _disposed;
     private bool _hasFrozen;
 
-    /// <summary>True once no more queries are answered.</summary>
     public bool IsClosed => _disposed;
 
     /// <summary>The first corruption error that a query encountered, if any.</summary>
     public SqliteEngineException? Corruption { get; private set; }
 
-    /// <summary>Runs a query on a connection of its own; the answer is there on return unless the query had to wait for its turn.</summary>
+    /// <summary>Runs a query on a pooled connection. Completes synchronously if one is available.</summary>
     public ValueTask<TResult> ReadAsync<TArgument, TResult>(
         TArgument argument, Func<TQueries, TArgument, TResult> read, CancellationToken cancellationToken)
     {
@@ -43,7 +41,7 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         return TryTakeTurn() ? ReadNowAsync(argument, read) : WaitAndReadAsync(argument, read, cancellationToken);
     }
 
-    /// <summary>Answers no more queries. Those that run end as they would.</summary>
+    /// <summary>Rejects new queries and lets running ones finish.</summary>
     public void Close() => _disposed = true;
 
     public void Dispose()
@@ -64,7 +62,7 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         return await ReadNowAsync(argument, read).ConfigureAwait(false);
     }
 
-    /// <summary>Reads at once and gives the turn back.</summary>
+    /// <summary>Runs the query and releases the semaphore.</summary>
     private ValueTask<TResult> ReadNowAsync<TArgument, TResult>(TArgument argument, Func<TQueries, TArgument, TResult> read)
     {
         try
@@ -108,8 +106,8 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         ObjectDisposedException.ThrowIf(_disposed, this);
         if (_hasFrozen)
         {
-            // Another connection would see another state.
-            throw new MetadataUnavailableException("The snapshot of the metadata was lost after an error.", outcomeUnknown: false);
+            // A new connection would see a different snapshot.
+            throw new MetadataUnavailableException("The metadata snapshot was lost after an error.", outcomeUnknown: false);
         }
 
 #pragma warning disable CA2000 // The queries own the connection, and Return or Dispose dispose of it.

@@ -10,19 +10,19 @@ namespace BleepStore.Tests.Configuration;
 public sealed class ConfigurationLoaderTests
 {
     [Theory]
-    [InlineData("server: {port: abc}", "server.port = abc (F:1): must be a port number from 0 (any free one) to 65535.")]
-    [InlineData("server: {port: 65536}", "server.port = 65536 (F:1): must be a port number from 0 (any free one) to 65535.")]
+    [InlineData("server: {port: abc}", "server.port = abc (F:1): must be a port number from 0 (any free port) to 65535.")]
+    [InlineData("server: {port: 65536}", "server.port = 65536 (F:1): must be a port number from 0 (any free port) to 65535.")]
     [InlineData("encryption: {default: yes}", "encryption.default = yes (F:1): must be none or sse-s3.")]
     [InlineData("encryption: {kms: {keys: [{id: a, material: c2hvcnQ=}]}}", "encryption.kms.keys.0.material (F:1): must be 32 bytes in base64.")]
     [InlineData("encryption: {kms: {keys: [{material: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=}]}}", "encryption.kms.keys.0.id: must be set.")]
     [InlineData("encryption: {kms: {keys: [{id: a, material: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=}, {id: key/a, material: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=}]}}",
-        "encryption.kms.keys.1.id = key/a (F:1): names a key that stands above already.")]
-    [InlineData("server: {port: -1}", "server.port = -1 (F:1): must be a port number from 0 (any free one) to 65535.")]
+        "encryption.kms.keys.1.id = key/a (F:1): duplicates an earlier key.")]
+    [InlineData("server: {port: -1}", "server.port = -1 (F:1): must be a port number from 0 (any free port) to 65535.")]
     [InlineData("server:\n  prot: 9000", "server.prot (F:2) is not a known key; did you mean server.port?")]
     [InlineData("auth: {region: x-1}", "auth.region (F:1) is not a known key; did you mean server.region?")]
     [InlineData("something_else: 1", "something_else (F:1) is not a known key.")]
-    [InlineData("server: 9000", "server (F:1) is a section with keys of its own, not a value.")]
-    [InlineData("server: {admin_port: none}", "server.admin_port = none (F:1): must be a port number from 0 (any free one) to 65535, or off.")]
+    [InlineData("server: 9000", "server (F:1) is a section, not a value.")]
+    [InlineData("server: {admin_port: none}", "server.admin_port = none (F:1): must be a port number from 0 (any free port) to 65535, or off.")]
     [InlineData("server: {admin_port: 9000}", "server.admin_port = 9000 (F:1): must differ from server.port, or be off.")]
     [InlineData("server: {region: 'eu west'}", "server.region = eu west (F:1): must be a region name of letters, digits and hyphens.")]
     [InlineData("server: {buckets: [ok-bucket, Bad]}", "server.buckets = Bad: each must be a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots.")]
@@ -42,21 +42,21 @@ public sealed class ConfigurationLoaderTests
     [InlineData("metadata: {engine: mysql}",
         "metadata.engine = mysql (F:1): must be sqlite or memory or local or postgres or dynamodb or firestore or cosmos or etcd.")]
     [InlineData("metadata: {engine: etcd}",
-        "metadata.etcd.endpoints: must name members of an etcd where metadata.engine is etcd, such as http://10.0.0.1:2379.")]
+        "metadata.etcd.endpoints: is required when metadata.engine is etcd. Example: http://10.0.0.1:2379.")]
     [InlineData("storage: {backend: gcs}", "storage.backend = gcs (F:1): must be local or memory or sqlite or aws or azure or gcp.")]
-    [InlineData("storage: {backend: aws}", "storage.aws.bucket: must name a bucket where storage.backend is aws.")]
+    [InlineData("storage: {backend: aws}", "storage.aws.bucket: is required when storage.backend is aws.")]
     [InlineData("storage: {backend: aws, aws: {bucket: blobs, naming: name}}", "storage.aws.naming = name (F:1): must be id or key.")]
     [InlineData("cluster: {enabled: true, node_id: a, peers: [{id: a, addr: '10.0.0.1:9100'}]}",
-        "cluster.secret: must be set, to the same on all machines, e.g. of openssl rand -hex 32.")]
+        "cluster.secret: must be set to the same value on all nodes. Generate one with openssl rand -hex 32.")]
     [InlineData("cluster: {enabled: true, node_id: b, secret: 0123456789abcdef0123456789abcdef, peers: [{id: a, addr: '10.0.0.1:9100'}]}",
-        "cluster.peers: must have an entry with the id b, which is this machine (cluster.node_id), unless cluster.advertise_addr says where the others reach it.")]
+        "cluster.peers: must include an entry for this node (cluster.node_id = b) unless cluster.advertise_addr is set.")]
     [InlineData("queue: {targets: [{name: a b, type: redis}]}",
         "queue.targets.0.name = a b (F:1): must be up to 80 letters, digits, hyphens, underscores and dots.")]
     [InlineData("queue: {enabled: true, backend: redis, consistency: late, redis: {url: 'redis://127.0.0.1'}}",
         "queue.consistency = late (F:1): must be write-through or sync or async.")]
     [InlineData("queue: {targets: [{type: redis, url: 'redis://127.0.0.1'}]}",
-        "queue.targets.0.name: must be set: configurations of buckets name it, as in arn:aws:sqs:us-east-1:000000000000:NAME.")]
-    [InlineData("queue: {targets: [{name: a, type: redis, url: 'redis://127.0.0.1'}, {name: a, type: redis, url: 'redis://127.0.0.1'}]}", "queue.targets: must have one entry named a.")]
+        "queue.targets.0.name: must be set. Bucket notifications refer to the target by name, as in arn:aws:sqs:us-east-1:000000000000:NAME.")]
+    [InlineData("queue: {targets: [{name: a, type: redis, url: 'redis://127.0.0.1'}, {name: a, type: redis, url: 'redis://127.0.0.1'}]}", "queue.targets: has more than one entry named a.")]
     [InlineData("queue: {targets: [{name: a, type: redis, url: 'redis://127.0.0.1', colour: x}]}", "queue.targets.0.colour (F:1) is not a known key.")]
     [InlineData("auth: {users: [{secret_key: longenough}]}", "auth.users.0.access_key: must be set.")]
     [InlineData("auth: {users: [{access_key: bleepstore, secret_key: longenough}]}",
@@ -71,17 +71,17 @@ public sealed class ConfigurationLoaderTests
     [InlineData("encryption: {kms: {key: [{id: a}]}}", "encryption.kms.key.0.id (F:1) is not a known key; did you mean encryption.kms.keys?")]
     [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: bleepstore, policy: ['{}']}]}",
         "auth.users.0.policy.0 (F:1) is not a known key; did you mean auth.users[].policies[]?")]
-    [InlineData("encryption: {kms: {keys: a}}", "encryption.kms.keys (F:1) is a list: give each entry a line of its own that begins with a hyphen.")]
+    [InlineData("encryption: {kms: {keys: a}}", "encryption.kms.keys (F:1) is a list: put each entry on its own line, starting with a hyphen.")]
     [InlineData("server: {website_domain: [a.b]}", "server.website_domain.0 (F:1) is not a known key; did you mean server.website_domains?")]
     [InlineData("lifecycle: {dai: 5s}", "lifecycle.dai (F:1) is not a known key; did you mean lifecycle.day?")]
     [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: bleepstore, policies: '{}'}]}",
-        "auth.users.0.policies (F:1) is a list: give each entry a line of its own that begins with a hyphen.")]
+        "auth.users.0.policies (F:1) is a list: put each entry on its own line, starting with a hyphen.")]
     [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: bleepstore, policies: ['{\"Statement\":{\"Efect\":\"Allow\"}}']}]}",
-        "auth.users.0.policies.0 = {\"Statement\":{\"Efect\":\"Allow\"}} (F:1): must be a policy in JSON, or the name of a file with one. "
+        "auth.users.0.policies.0 = {\"Statement\":{\"Efect\":\"Allow\"}} (F:1): must be a JSON policy or the path to a policy file. "
         + "Syntax errors in policy. Unknown field Efect")]
     [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: bleepstore, policies: ['arn:aws:iam::aws:policy/IAMFullAccess']}]}",
-        "auth.users.0.policies.0 = arn:aws:iam::aws:policy/IAMFullAccess (F:1): must be a policy in JSON, or the name of a file with one. "
-        + "A managed policy is attached to a user of a running server: bleepstore user policy attach.")]
+        "auth.users.0.policies.0 = arn:aws:iam::aws:policy/IAMFullAccess (F:1): must be a JSON policy or the path to a policy file. "
+        + "To attach a managed policy, run bleepstore user policy attach.")]
     [InlineData("server: {host: 0.0.0.0}",
         "server.host = 0.0.0.0 (F:1): the well-known default credentials are accepted on loopback only; set auth.access_key and auth.secret_key "
         + "(BLEEPSTORE__AUTH__ACCESS_KEY, BLEEPSTORE__AUTH__SECRET_KEY), or auth.allow_default_credentials: true.")]
@@ -102,8 +102,8 @@ public sealed class ConfigurationLoaderTests
     }
 
     [Theory]
-    [InlineData("a: [1", "this is not YAML")]
-    [InlineData("server: {port: 1, port: 2}", "this is not YAML")]
+    [InlineData("a: [1", "invalid YAML")]
+    [InlineData("server: {port: 1, port: 2}", "invalid YAML")]
     [InlineData("server: {port: 1, PORT: 2}", "is given twice")]
     [InlineData("just text", "must hold sections")]
     public void A_file_that_is_no_configuration_is_refused_with_its_line(string yaml, string reason)
@@ -116,7 +116,7 @@ public sealed class ConfigurationLoaderTests
 
     [Fact]
     public void A_named_file_must_exist()
-        => Should.Throw<ConfigurationException>(() => Load("/nowhere/at-all.yaml")).Lines.ShouldBe(["--config = /nowhere/at-all.yaml: there is no such file."]);
+        => Should.Throw<ConfigurationException>(() => Load("/nowhere/at-all.yaml")).Lines.ShouldBe(["--config = /nowhere/at-all.yaml: no such file."]);
 
     [Fact]
     public void Without_anything_the_documented_defaults_hold()

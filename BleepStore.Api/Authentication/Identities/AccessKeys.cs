@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>What access keys and secrets may look like, in the configuration and in the admin API.</summary>
+/// <summary>Validates the format of access keys and secret keys.</summary>
 internal static class AccessKeys
 {
     /// <summary>The well-known secret of a server that has no <c>auth</c> settings.</summary>
@@ -12,10 +12,10 @@ internal static class AccessKeys
     private const int MaxSecretLength = 256;
 
     // A slash would end the access key within a credential scope; a colon or comma would end it within an Authorization header.
-    /// <summary>What an access key may be, in words.</summary>
+    /// <summary>Describes valid access keys, for error messages.</summary>
     public const string AllowedAccessKeys = "3 to 128 letters, digits and the characters . _ - @ + =";
 
-    /// <summary>What a secret may be, in words.</summary>
+    /// <summary>Describes valid secret keys, for error messages.</summary>
     public const string AllowedSecretKeys = "8 to 256 visible ASCII characters";
 
     public static bool IsAccessKey(string text)

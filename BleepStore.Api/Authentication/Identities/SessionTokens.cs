@@ -10,14 +10,14 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authentication.Identities;
 
 /// <summary>
-/// Writes and reads session tokens: the whole grant, encrypted and authenticated by the root key, so that temporary credentials need no row
-/// and nobody else can make or change one. Safe for concurrent use.
+/// Encodes and decodes session tokens. Each contains the entire grant, encrypted and authenticated with the root key, so sessions need no stored
+/// state and cannot be forged. Thread-safe.
 /// </summary>
 internal sealed class SessionTokens(RootKey rootKey)
 {
     private const string Context = "session-token";
 
-    // A grant is a few kilobytes; what unpacks to more is none of ours.
+    // Limits decompression. A valid grant is only a few kilobytes.
     private const int MaxBytes = 64 * 1024;
 
     public string Seal(SessionGrant grant)
@@ -31,7 +31,7 @@ internal sealed class SessionTokens(RootKey rootKey)
         return Base64Url.EncodeToString(rootKey.Wrap(packed.GetBuffer().AsSpan(0, (int)packed.Length), Context));
     }
 
-    /// <summary>What a token says; null when it is not one that this store sealed, to the last bit.</summary>
+    /// <summary>Decrypts a token. Returns null if this store did not issue it or it was modified.</summary>
     public SessionGrant? TryOpen(string token)
     {
         var sealedBytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];
@@ -40,7 +40,7 @@ internal sealed class SessionTokens(RootKey rootKey)
             if (!Base64Url.TryDecodeFromChars(token, sealedBytes, out var length)
                 || !string.Equals(Base64Url.EncodeToString(sealedBytes.AsSpan(0, length)), token, StringComparison.Ordinal))
             {
-                // White space and stray bits decode to the same bytes: one token must not have a thousand spellings.
+                // Reject non-canonical Base64 so that each token has exactly one encoding.
                 return null;
             }
 
@@ -56,7 +56,7 @@ internal sealed class SessionTokens(RootKey rootKey)
         }
     }
 
-    /// <summary>A grant in the token: names as short as they are clear. Fields are only ever added.</summary>
+    /// <summary>The serialized grant. Names are short to keep tokens small. Fields may be added but never renamed or removed.</summary>
     internal sealed record Wire(string Key, string Secret, string Account, int Kind, string Name, long Issued, long Expires)
     {
         public int Whose { get; init; }
@@ -137,6 +137,6 @@ internal sealed class SessionTokens(RootKey rootKey)
     }
 }
 
-/// <summary>How a grant is written into its token.</summary>
+/// <summary>Source-generated JSON metadata for session tokens.</summary>
 [JsonSerializable(typeof(SessionTokens.Wire))]
 internal sealed partial class SessionTokenJson : JsonSerializerContext;

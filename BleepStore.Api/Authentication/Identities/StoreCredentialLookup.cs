@@ -8,20 +8,20 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authentication.Identities;
 
 /// <summary>
-/// Finds access keys in the store, and what session tokens carry. The rows are read for every request, so that a disabled, deleted or changed
-/// key, user or role takes effect at once; only what was unwrapped is remembered, for as long as the rows are the same.
+/// Resolves access keys and session tokens. Records are read on every request, so changes to keys, users and roles apply immediately. Decrypted
+/// secrets are cached until their records change.
 /// </summary>
 internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey rootKey, SessionTokens tokens, TimeProvider time) : ICredentialLookup
 {
     private const int MaxRemembered = 10_000;
 
-    // Tokens are kilobytes.
+    // The limit is lower because each token is several kilobytes.
     private const int MaxRememberedSessions = 2000;
 
     private readonly ConcurrentDictionary<string, Remembered> _remembered = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, RememberedSession> _rememberedSessions = new(StringComparer.Ordinal);
 
-    /// <summary>What a secret is wrapped for, so that one key's secret cannot be moved to another.</summary>
+    /// <summary>The encryption context that binds a wrapped secret to its access key.</summary>
     public static string ContextOf(string accessKey) => "credential/" + accessKey;
 
     public async ValueTask<Credential?> FindAsync(string accessKey, CancellationToken cancellationToken)
@@ -128,7 +128,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
         };
     }
 
-    // Whoever wrote the key listed it with its user; between the two starts of an upgrade there may be none yet.
+    // During an upgrade, a key's user record may not have been created yet.
     private static string? ArnWithoutRow(CredentialRecord record)
         => record.IsAccountRoot ? null : IdentityArn.Of(AccountNumber.Of(record.AccountId), IdentityKind.User, "/", record.PrincipalId);
 

@@ -9,12 +9,12 @@ internal enum SignatureV2Mode
     /// <summary>Query string and <c>Authorization: AWS …</c> header.</summary>
     All = 1,
 
-    /// <summary>None.</summary>
+    /// <summary>Signature Version 2 is disabled.</summary>
     Off = 2,
 }
 
-/// <summary>What the verifier expects of a signature, from the <c>auth</c> and <c>server</c> sections of the configuration.</summary>
-/// <param name="Region">The only region that a credential scope may name.</param>
+/// <summary>Signature verification settings.</summary>
+/// <param name="Region">The region required in credential scopes.</param>
 /// <param name="SignatureV2">Whether Signature Version 2 is accepted.</param>
 /// <param name="AllowDefaultCredentials">Whether remote clients can use the well-known default secret.</param>
 internal sealed record AuthOptions(string Region = "us-east-1", SignatureV2Mode SignatureV2 = SignatureV2Mode.Presigned, bool AllowDefaultCredentials = false);

@@ -3,14 +3,14 @@ using BleepStore.Api.Authentication.Identities;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>Who sends a verified request: what the authoriser asks about.</summary>
+/// <summary>The identity that sent a verified request.</summary>
 internal abstract record Caller
 {
     private Caller()
     {
     }
 
-    /// <summary>Nobody: the request carried no credentials at all.</summary>
+    /// <summary>A caller with no credentials.</summary>
     public sealed record Anonymous : Caller
     {
         public static readonly Anonymous Instance = new();
@@ -20,44 +20,44 @@ internal abstract record Caller
         }
     }
 
-    /// <summary>The holder of an access key whose signature was checked.</summary>
-    /// <param name="AccountId">The account that the key belongs to: the owner of what it creates.</param>
-    /// <param name="DisplayName">The account's name in answers that show an owner.</param>
-    /// <param name="AccessKey">The key that signed.</param>
-    /// <param name="IsRoot">True for the root credential of the configuration.</param>
+    /// <summary>A caller with a valid signature.</summary>
+    /// <param name="AccountId">The caller's account, which owns the resources that the caller creates.</param>
+    /// <param name="DisplayName">The account's display name.</param>
+    /// <param name="AccessKey">The access key that signed the request.</param>
+    /// <param name="IsRoot">True for the server's configured root credentials.</param>
     public sealed record Account(string AccountId, string DisplayName, string AccessKey, bool IsRoot) : Caller
     {
-        /// <summary>True when the key acts with all rights of its account; false for a user who has none until a policy gives them.</summary>
+        /// <summary>True if the caller has full access to its account; false if it needs policies to grant permissions.</summary>
         public bool HasAccountRights { get; init; } = true;
 
-        /// <summary>Twelve digits by which ARNs name the account.</summary>
+        /// <summary>The 12-digit account number used in ARNs.</summary>
         public string AccountNumber { get => field ?? Authentication.Identities.AccountNumber.Of(AccountId); init; }
 
-        /// <summary>The caller's own ARN: of the account's root, a user, or a session.</summary>
+        /// <summary>The ARN of the account root, user or session.</summary>
         public string Arn { get => field ?? IdentityArn.OfRoot(AccountNumber); init; }
 
         /// <summary>Unique id of the principal: the account number for its root, <c>AIDA…</c> for a user, <c>AROA…:session</c> for a role.</summary>
         public string PrincipalId { get => field ?? AccountNumber; init; }
 
-        /// <summary>Name of the user; null for roots and sessions of roles.</summary>
+        /// <summary>The user name, or null for account roots and role sessions.</summary>
         public string? User { get; init; }
 
-        /// <summary>ARN of the role or user whose rights a session has: what policies say of that one they say of the session too.</summary>
+        /// <summary>The ARN of the role or user behind a session. Policies that name it also apply to the session.</summary>
         public string? IssuerArn { get; init; }
 
-        /// <summary>Unique id of the user or role whose rights the caller has; null for roots.</summary>
+        /// <summary>The unique ID of the underlying user or role, or null for account roots.</summary>
         public string? IdentityId { get; init; }
 
-        /// <summary>What temporary credentials say; null for permanent ones.</summary>
+        /// <summary>The session, or null for long-term credentials.</summary>
         public CallerSession? Session { get; init; }
 
         /// <summary>The long-term key that signed the request or requested its session. Null for web identity sessions.</summary>
         public SourceKey? SourceKey { get; init; }
 
-        /// <summary>Tags of the user or role, over which go those of the session: <c>aws:PrincipalTag</c>.</summary>
+        /// <summary>Values for <c>aws:PrincipalTag</c>. Session tags override user or role tags.</summary>
         public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
-        // Compared by what says who it is: the rest follows from it.
+        // Compare only the identifying fields; the others are derived from them.
         public bool Equals(Account? other)
             => other is not null && (AccountId, DisplayName, AccessKey, IsRoot, HasAccountRights, Session)
                 == (other.AccountId, other.DisplayName, other.AccessKey, other.IsRoot, other.HasAccountRights, other.Session);

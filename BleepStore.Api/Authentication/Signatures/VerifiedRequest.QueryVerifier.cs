@@ -8,14 +8,12 @@ internal sealed partial class VerifiedRequest
     public sealed partial class Verifier
     {
         /// <summary>
-        /// Finds out who sent a form to IAM or STS, and to which of them: its signature is for one service, covers the body, and may name any region,
-        /// for these services have none.
+        /// Authenticates an IAM or STS request and identifies the service from its credential scope. The signature covers the body. Any region is
+        /// accepted because these services are global.
         /// </summary>
-        /// <param name="request">The request that carried the form.</param>
-        /// <param name="body">All of its body.</param>
-        /// <param name="cancellationToken">Ends the waiting.</param>
-        /// <exception cref="S3Exception">The request is refused.</exception>
-        /// <exception cref="QueryException">It is not signed at all, or for another service.</exception>
+        /// <param name="body">The complete request body.</param>
+        /// <exception cref="S3Exception">Authentication failed.</exception>
+        /// <exception cref="QueryException">The request is unsigned or signed for another service.</exception>
         public async ValueTask<(QueryService Service, Caller.Account Caller)> VerifyQueryAsync(
             IncomingRequest request, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
         {

@@ -9,10 +9,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>
-/// The path of every request on the admin listener: parse, authenticate, route, answer. What is not allowed is denied before it is
-/// routed.
-/// </summary>
+/// <summary>Parses, authenticates and routes admin requests, then writes the response. Authentication happens before routing.</summary>
 internal sealed partial class AdminPipeline(
     S3RequestParser parser, AdminAuthenticator authenticator, IEnumerable<IAdminRoutes> routes, ReadOnlyMode readOnly, ILogger<AdminPipeline> logger)
 {
@@ -20,7 +17,7 @@ internal sealed partial class AdminPipeline(
 
     private readonly AdminRoute[] _routes = [.. routes.SelectMany(group => group.Routes)];
 
-    /// <summary>Answers one request; never throws for what a client can cause.</summary>
+    /// <summary>Handles a request. Client errors become responses and are never thrown.</summary>
     public async Task InvokeAsync(HttpContext context)
     {
         var requestId = Convert.ToHexString(RandomNumberGenerator.GetBytes(8));
@@ -66,12 +63,12 @@ internal sealed partial class AdminPipeline(
         var matching = _routes.Where(route => route.Matches(incoming.RawPath, out _)).ToArray();
         if (matching.Length == 0)
         {
-            return AdminAnswer.NotFound("There is no such path.");
+            return AdminAnswer.NotFound("No such admin API route.");
         }
 
         if (Array.Find(matching, route => route.Method == incoming.Method) is not { } chosen)
         {
-            return AdminAnswer.Refuse(StatusCodes.Status405MethodNotAllowed, "MethodNotAllowed", $"{incoming.Method} is not possible here.") with
+            return AdminAnswer.Refuse(StatusCodes.Status405MethodNotAllowed, "MethodNotAllowed", $"{incoming.Method} is not allowed for this path.") with
             {
                 Allow = string.Join(", ", matching.Select(route => route.Method)),
             };
@@ -148,12 +145,12 @@ internal sealed partial class AdminPipeline(
         }
         catch (OperationCanceledException)
         {
-            // Whoever watched has gone.
+            // The client disconnected.
         }
     }
 
-    /// <summary>A page size between 1 and a bound.</summary>
-    /// <exception cref="AdminException">It is something else.</exception>
+    /// <summary>Parses a page size between 1 and <paramref name="max"/>.</summary>
+    /// <exception cref="AdminException">The value is invalid or out of range.</exception>
     public static int ParseLimit(string? text, int fallback, int max)
         => text is null ? fallback
             : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) && limit >= 1 && limit <= max ? limit
@@ -164,7 +161,7 @@ internal sealed partial class AdminPipeline(
         [LoggerMessage(1401, LogLevel.Error, "Admin request {RequestId} failed with {Code}")]
         public static partial void Failed(ILogger logger, string requestId, string code, Exception exception);
 
-        [LoggerMessage(1402, LogLevel.Information, "Admin request {RequestId}: {Caller} did {Method} {Path}: {Status}")]
+        [LoggerMessage(1402, LogLevel.Information, "Admin request {RequestId} by {Caller}: {Method} {Path} returned {Status}")]
         public static partial void Changed(ILogger logger, string requestId, string caller, string method, string path, int status);
 
         [LoggerMessage(1403, LogLevel.Warning, "Admin request {RequestId} from {Remote} was denied")]

@@ -72,11 +72,11 @@ internal sealed class BucketCommands(CommandBuilder cli)
             }
             catch (AmazonS3Exception e) when (e.StatusCode >= HttpStatusCode.BadRequest)
             {
-                throw new StartException(ExitCodes.Failure, $"The server refuses ({(int)e.StatusCode}): {e.Message}", e);
+                throw new StartException(ExitCodes.Failure, $"Request failed ({(int)e.StatusCode}): {e.Message}", e);
             }
             catch (Exception e) when (e is HttpRequestException or AmazonClientException)
             {
-                throw new StartException(ExitCodes.Failure, $"There is no answer from {server}: {e.Message}", e);
+                throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {e.Message}", e);
             }
         });
 
