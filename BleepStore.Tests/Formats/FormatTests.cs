@@ -1,101 +1,141 @@
-using System.IO.Compression;
-using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
-using BleepStore.Api.Server.CommandLine;
+using System.Globalization;
 using BleepStore.Events;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Local;
+using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Metadata;
+using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Processes;
-using BleepStore.Tests.Repository;
+using Npgsql;
 
 namespace BleepStore.Tests.Formats;
 
-/// <summary>
-/// Stores that releases wrote open whole in every later one. A folder for each format holds them as <c>make.py</c> made them: one closed in order, one
-/// killed, and what each has to answer.
-/// </summary>
+/// <summary>Verifies that stores, backups and exports written by earlier releases open intact. <c>make.py</c> generates the fixtures.</summary>
 public sealed class FormatTests
 {
-    private static readonly JsonSerializerOptions Names = new(JsonSerializerDefaults.Web);
+    // The cluster fixture's etcd data contains these addresses.
+    private static readonly string[] PeerAddresses = ["127.0.0.1:20910", "127.0.0.1:20913", "127.0.0.1:20916"];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public static TheoryData<string> Stores
-        => [.. RepositoryFiles.Find(".zip", "BleepStore.Tests/Formats").Select(path => RepositoryFiles.Relative(path)["BleepStore.Tests/Formats/".Length..^4]).Order(StringComparer.Ordinal)];
+    public static TheoryData<string> Fixtures(string prefix) => FormatFixture.List(prefix);
 
     [Theory]
-    [MemberData(nameof(Stores))]
-    public async Task A_store_of_an_earlier_release_is_whole(string store)
+    [MemberData(nameof(Fixtures), "")]
+    public async Task A_SQLite_store_opens_intact(string name)
     {
-        using var directory = new TemporaryDirectory();
-        var path = RepositoryFiles.Absolute($"BleepStore.Tests/Formats/{store}");
-        await ZipFile.ExtractToDirectoryAsync(path + ".zip", directory.Path, Token);
-        var told = JsonSerializer.Deserialize<List<ToldAnswer>>(await File.ReadAllTextAsync(path + ".json", Token), Names)!;
-        told.ShouldNotBeEmpty();
+        using var fixture = new FormatFixture(name);
+        await VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: !name.StartsWith("1/", StringComparison.Ordinal));
+        await fixture.VerifyUpgradeAsync(fixture.GetSettings());
+    }
 
-        await CheckAsync(directory.Path);
-        await CheckIdentitiesAsync(directory.Path);
-        await CheckEventsAsync(directory.Path, isThere: !store.StartsWith("1/", StringComparison.Ordinal));
-        await using (var server = await ServerProcess.StartAsync(OptionsOf(directory.Path), Token))
+    [Theory]
+    [MemberData(nameof(Fixtures), "journal-")]
+    public async Task A_JSONL_store_opens_intact(string name)
+    {
+        using var fixture = new FormatFixture(name);
+        await VerifyRecordsAsync(SharedEngines.Open(new LocalRowStore(fixture.Join("metadata"), SharedEngines.FailTheTest)), hasEvents: true);
+        await fixture.VerifyUpgradeAsync(new(fixture.GetSettings()) { ["BLEEPSTORE__METADATA__ENGINE"] = "local" });
+    }
+
+    [Theory]
+    [MemberData(nameof(Fixtures), "sqlite-storage-")]
+    public async Task A_store_with_blobs_in_SQLite_opens_intact(string name)
+    {
+        using var fixture = new FormatFixture(name);
+        await fixture.VerifyUpgradeAsync(new(fixture.GetSettings())
         {
-            using var client = new CrashClient { Endpoint = server.S3Url, Name = "plain" };
-            foreach (var _ in Enumerable.Range(0, 2))
-            {
-                await ReadAsync(told, client);
-                (await client.PutAsync("new", new byte[9000], Token)).Expect(System.Net.HttpStatusCode.OK);
-                (await client.DeleteAsync("new", Token)).Expect(System.Net.HttpStatusCode.NoContent);
-                await server.StopAsync(Token);
-                await server.RestartAsync(Token);
-                client.Endpoint = server.S3Url;
-            }
+            ["BLEEPSTORE__STORAGE__BACKEND"] = "sqlite",
+            ["BLEEPSTORE__STORAGE__SQLITE__PATH"] = fixture.Join("blobs.db"),
+        });
+    }
 
-            await server.StopAsync(Token);
+    [Theory]
+    [MemberData(nameof(Fixtures), "gateway-")]
+    public async Task A_gateway_with_key_naming_opens_intact(string name)
+    {
+        using var fixture = new FormatFixture(name);
+        await using var upstream = await StartUpstreamAsync(fixture);
+        await fixture.VerifyUpgradeAsync(new(GetGatewaySettings(fixture, upstream)) { ["BLEEPSTORE__STORAGE__AWS__NAMING"] = "key" });
+    }
+
+    [Theory]
+    [MemberData(nameof(Fixtures), "postgres-")]
+    public async Task A_PostgreSQL_store_opens_intact(string name)
+    {
+        using var fixture = new FormatFixture(name);
+        var connectionString = (await SharedDatabases.GetPostgresAsync()).ConnectionString;
+        var rootKey = new string('a', 64);
+        var schema = SharedEngines.NewName("format");
+        var dump = await File.ReadAllTextAsync(fixture.Join("dump.sql"), Token);
+        await using (var database = NpgsqlDataSource.Create(connectionString))
+        {
+            await using var restore = database.CreateCommand(dump.Replace("format_fixture", schema, StringComparison.Ordinal));
+            await restore.ExecuteNonQueryAsync(Token);
         }
 
-        await CheckAsync(directory.Path);
+        await VerifyRecordsAsync(SharedEngines.Open(await PostgresRowStore.OpenAsync(connectionString, schema, Token)), hasEvents: true);
+        await using var upstream = await StartUpstreamAsync(fixture, rootKey);
+        await fixture.VerifyUpgradeAsync(new(GetGatewaySettings(fixture, upstream))
+        {
+            ["BLEEPSTORE_ROOT_KEY"] = rootKey,
+            ["BLEEPSTORE__METADATA__ENGINE"] = "postgres",
+            ["BLEEPSTORE__METADATA__POSTGRES__CONNECTION_STRING"] = connectionString,
+            ["BLEEPSTORE__METADATA__POSTGRES__SCHEMA"] = schema,
+        });
     }
 
-    private static async Task ReadAsync(List<ToldAnswer> told, CrashClient client)
+    [Theory]
+    [MemberData(nameof(Fixtures), "cluster-")]
+    public async Task A_cluster_opens_intact_on_every_node(string name)
     {
-        foreach (var answer in told)
+        ThreeMachines.RequireEtcd();
+        using var fixture = new FormatFixture(name);
+        await using var first = LaunchNode(fixture, "n0");
+        await using var second = LaunchNode(fixture, "n1");
+        await using var third = LaunchNode(fixture, "n2");
+        ServerProcess[] nodes = [first, second, third];
+        await Task.WhenAll(nodes.Select(node => node.WaitUntilReadyAsync(Token)));
+        foreach (var node in nodes)
         {
-            var headers = answer.Headers.Select(header => (Name: header.Key.ToLowerInvariant(), header.Value)).OrderBy(header => header.Name, StringComparer.Ordinal);
-            var read = await client.SendAsync("GET", answer.Path, [], Token, [.. headers]);
-            read.Expect(System.Net.HttpStatusCode.OK);
-            foreach (var piece in answer.Contains)
-            {
-                Encoding.UTF8.GetString(read.Body).ShouldContain(piece, customMessage: answer.Path);
-            }
-
-            if (answer.Sha256 is not null)
-            {
-                (read.Body.Length, Convert.ToHexStringLower(SHA256.HashData(read.Body)), read.ETag).ShouldBe((answer.Length, answer.Sha256, answer.ETag), answer.Path);
-                read.Headers["Content-Type"].ShouldBe(answer.Type, answer.Path);
-                foreach (var (name, value) in answer.Metadata!)
-                {
-                    read.Headers[name].ShouldBe(value, answer.Path);
-                }
-            }
+            await fixture.VerifyAsync(node);
         }
     }
 
-    private static async Task CheckAsync(string directory)
+    [Theory]
+    [MemberData(nameof(Fixtures), "backup-")]
+    public async Task A_backup_restores_intact_and_accepts_new_snapshots(string name)
     {
-        await using var output = new StringWriter();
-        await using var errors = new StringWriter();
-        var environment = EnvironmentOf(directory).ToDictionary(pair => pair.Key, pair => pair.Value!);
-        var exitCode = await CommandLineRun.RunAsync(["fsck", "--deep"], environment, output, errors);
-        exitCode.ShouldBe(ExitCodes.Success, output.ToString() + errors);
+        using var fixture = new FormatFixture(name);
+        var (settings, target) = (fixture.GetSettings(), fixture.Join("backup"));
+        await FormatFixture.RunAsync(settings, "backup", "verify", target);
+        await FormatFixture.RunAsync(settings, "restore", target);
+        await VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: false);
+        await fixture.VerifyUpgradeAsync(settings);
+
+        await FormatFixture.RunAsync(settings, "backup", target, "--with-root-key", "--keep", "1");
+        await FormatFixture.RunAsync(fixture.GetSettings("second"), "restore", target);
+        await fixture.VerifyUpgradeAsync(fixture.GetSettings("second"));
     }
 
-    private static async Task CheckIdentitiesAsync(string directory)
+    [Theory]
+    [MemberData(nameof(Fixtures), "export-")]
+    public async Task A_metadata_export_imports_intact(string name)
     {
-        await using var store = Open(Path.Combine(directory, "metadata"));
+        using var fixture = new FormatFixture(name);
+        await FormatFixture.RunAsync(fixture.GetSettings(), "meta", "import", fixture.Join("export.json"));
+        await FormatFixture.RunAsync(fixture.GetSettings(), "storage", "claim", "--offline");
+        await VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: false);
+        await fixture.VerifyUpgradeAsync(fixture.GetSettings());
+    }
+
+    /// <summary>Verifies the records that the S3 API does not expose, then closes the store.</summary>
+    private static async Task VerifyRecordsAsync(IMetadataStore opened, bool hasEvents)
+    {
+        await using var store = opened;
         var account = (await store.ListCredentialsAsync(null, 10, Token))[0].AccountId;
         foreach (var (kind, name) in new[] { (IdentityKind.User, "alice"), (IdentityKind.Group, "writers"), (IdentityKind.Role, "reader"), (IdentityKind.Policy, "everything") })
         {
@@ -103,48 +143,48 @@ public sealed class FormatTests
         }
 
         (await store.ListStoreKeysAsync(Token)).ShouldNotBeEmpty();
-    }
-
-    /// <summary>Events that waited and those that were given up are there, since the format that has them.</summary>
-    private static async Task CheckEventsAsync(string directory, bool isThere)
-    {
-        if (!isThere)
+        if (hasEvents)
         {
-            return;
+            var pending = await store.ReadOutboxAsync(0, 100, Token);
+            var letters = await store.ListDeadLettersAsync(after: null, 1000, Token);
+            (await store.CountEventsAsync(Token)).ShouldBe(new OutboxCounters(pending.Length, letters.Length));
+            pending.ShouldContain(row => row.Intent.Type == EventTypes.ObjectCreated && row.Target == "queue");
+            letters.ShouldContain(letter => letter.Event.Bucket == "plain" && letter.Event.Intent.Name == "s3:ObjectCreated:Put" && letter.Reason.Length > 0);
         }
-
-        await using var store = Open(Path.Combine(directory, "metadata"));
-        var waiting = await store.ReadOutboxAsync(0, 100, Token);
-        var letters = await store.ListDeadLettersAsync(after: null, 1000, Token);
-        (await store.CountEventsAsync(Token)).ShouldBe(new OutboxCounters(waiting.Length, letters.Length));
-        waiting.ShouldContain(row => row.Intent.Type == EventTypes.ObjectCreated && row.Target == "queue");
-        letters.ShouldContain(letter => letter.Event.Bucket == "plain" && letter.Event.Intent.Name == "s3:ObjectCreated:Put" && letter.Reason.Length > 0);
     }
 
-    private static IMetadataStore Open(string path)
-        => IsJournal(path) ? SharedEngines.Open(new LocalRowStore(path, SharedEngines.FailTheTest)) : new SqliteMetadataStore(new SqliteMetadataOptions { Path = path, IsReadOnly = true });
+    private static SqliteMetadataStore OpenSqlite(FormatFixture fixture) => new(new SqliteMetadataOptions { Path = fixture.Join("metadata"), IsReadOnly = true });
 
-    private static bool IsJournal(string path) => File.Exists(Path.Combine(path, "metadata.jsonl"));
+    private static Task<ServerProcess> StartUpstreamAsync(FormatFixture fixture, string? rootKey = null)
+        => ServerProcess.StartAsync(
+            new ServerProcessOptions { Environment = new Dictionary<string, string?>(fixture.GetSettings("upstream")) { ["BLEEPSTORE_ROOT_KEY"] = rootKey } }, Token);
 
-    private static ServerProcessOptions OptionsOf(string directory) => new() { DataDirectory = directory, Environment = EnvironmentOf(directory) };
-
-    private static Dictionary<string, string?> EnvironmentOf(string directory) => new()
+    private static Dictionary<string, string?> GetGatewaySettings(FormatFixture fixture, ServerProcess upstream) => new(fixture.GetSettings())
     {
-        ["BLEEPSTORE__METADATA__ENGINE"] = IsJournal(Path.Combine(directory, "metadata")) ? "local" : "sqlite",
-        ["BLEEPSTORE__METADATA__LOCAL__ROOT_DIR"] = Path.Combine(directory, "metadata"),
-        ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(directory, "metadata", "metadata.db"),
-        ["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = Path.Combine(directory, "objects"),
-        ["BLEEPSTORE__ENCRYPTION__ALLOW_CUSTOMER_KEYS_OVER_HTTP"] = "true",
+        ["BLEEPSTORE__STORAGE__BACKEND"] = "aws",
+        ["BLEEPSTORE__STORAGE__AWS__BUCKET"] = "blobs",
+        ["BLEEPSTORE__STORAGE__AWS__ENDPOINT_URL"] = upstream.S3Url.ToString(),
+        ["BLEEPSTORE__STORAGE__AWS__ACCESS_KEY_ID"] = ServerProcess.AccessKey,
+        ["BLEEPSTORE__STORAGE__AWS__SECRET_ACCESS_KEY"] = ServerProcess.SecretKey,
     };
 
-    /// <summary>What a request was answered when the store was made: the bytes of an object, or pieces of a document.</summary>
-    private sealed record ToldAnswer(
-        string Path,
-        Dictionary<string, string> Headers,
-        string[] Contains,
-        string? Sha256,
-        int Length,
-        string? ETag,
-        string? Type,
-        Dictionary<string, string>? Metadata);
+    private static ServerProcess LaunchNode(FormatFixture fixture, string id)
+    {
+        var settings = new Dictionary<string, string?>(fixture.GetSettings(id))
+        {
+            ["BLEEPSTORE__CLUSTER__ENABLED"] = "true",
+            ["BLEEPSTORE__CLUSTER__NODE_ID"] = id,
+            ["BLEEPSTORE__CLUSTER__SECRET"] = new string('s', 32),
+            ["BLEEPSTORE__CLUSTER__BIND_ADDR"] = "127.0.0.1",
+            ["BLEEPSTORE__CLUSTER__DATA_DIR"] = fixture.Join(id, "cluster"),
+        };
+        foreach (var (index, address) in PeerAddresses.Index())
+        {
+            var number = index.ToString(CultureInfo.InvariantCulture);
+            settings[$"BLEEPSTORE__CLUSTER__PEERS__{number}__ID"] = $"n{number}";
+            settings[$"BLEEPSTORE__CLUSTER__PEERS__{number}__ADDR"] = address;
+        }
+
+        return ServerProcess.Launch(new ServerProcessOptions { Environment = settings });
+    }
 }

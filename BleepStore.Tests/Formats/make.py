@@ -21,7 +21,7 @@ if len(sys.argv) != 4:
     raise SystemExit(__doc__)
 SERVER, KIND, FOLDER = os.path.abspath(sys.argv[1]), sys.argv[2], sys.argv[3]
 PORT, UPSTREAM_PORT, POSTGRES_PORT = 20900, 20905, 20906
-# etcd stores these ports, so DeploymentFormatTests uses the same ones.
+# etcd stores these ports, so FormatTests uses the same ones.
 PEER_PORTS = 20910, 20913, 20916
 URL = f'http://127.0.0.1:{PORT}'
 SETTINGS = {

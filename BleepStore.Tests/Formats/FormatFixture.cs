@@ -1,0 +1,128 @@
+using System.IO.Compression;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Tests.Crash;
+using BleepStore.Tests.Processes;
+using BleepStore.Tests.Repository;
+
+namespace BleepStore.Tests.Formats;
+
+/// <summary>A temporary copy of data that an earlier release wrote, with the responses that <c>make.py</c> recorded for it.</summary>
+internal sealed class FormatFixture : IDisposable
+{
+    private const string Folder = "BleepStore.Tests/Formats/";
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly List<ExpectedResponse> _expected;
+
+    public FormatFixture(string name)
+    {
+        var path = RepositoryFiles.Absolute(Folder + name);
+        ZipFile.ExtractToDirectory(path + ".zip", _directory.Path);
+        _expected = JsonSerializer.Deserialize<List<ExpectedResponse>>(File.ReadAllText(path + ".json"), JsonSerializerOptions.Web)!;
+        _expected.ShouldNotBeEmpty();
+    }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    /// <summary>Lists the fixtures in the folders named <paramref name="prefix"/> plus a format number.</summary>
+    public static TheoryData<string> List(string prefix) =>
+    [
+        .. RepositoryFiles.Find(".zip", Folder).Select(path => RepositoryFiles.Relative(path)[Folder.Length..^4])
+            .Where(name => name.StartsWith(prefix, StringComparison.Ordinal) && char.IsAsciiDigit(name[prefix.Length]))
+            .Order(StringComparer.Ordinal),
+    ];
+
+    /// <summary>Runs a CLI command, which must succeed.</summary>
+    public static async Task RunAsync(Dictionary<string, string?> settings, params string[] arguments)
+    {
+        await using var output = new StringWriter();
+        await using var errors = new StringWriter();
+        var exitCode = await CommandLineRun.RunAsync(arguments, settings.ToDictionary(pair => pair.Key, pair => pair.Value!), output, errors);
+        exitCode.ShouldBe(ExitCodes.Success, output.ToString() + errors);
+    }
+
+    public string Join(params ReadOnlySpan<string> parts) => _directory.Join(parts);
+
+    /// <summary>Returns the environment variables for the store in the fixture's root or in a subfolder.</summary>
+    public Dictionary<string, string?> GetSettings(string folder = "") => new()
+    {
+        ["BLEEPSTORE__METADATA__LOCAL__ROOT_DIR"] = Join(folder, "metadata"),
+        ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Join(folder, "metadata", "metadata.db"),
+        ["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = Join(folder, "objects"),
+        ["BLEEPSTORE__ENCRYPTION__ALLOW_CUSTOMER_KEYS_OVER_HTTP"] = "true",
+
+        // CLI commands must open this store instead of contacting a server on the default port.
+        ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "off",
+
+        // The fixture's incomplete upload must not expire as the fixture ages.
+        ["BLEEPSTORE__LIMITS__UPLOAD_LEASE"] = "0",
+    };
+
+    /// <summary>Verifies the store before, during and after its first two starts with this release.</summary>
+    public async Task VerifyUpgradeAsync(Dictionary<string, string?> settings)
+    {
+        await RunAsync(settings, "fsck", "--deep");
+        for (var start = 0; start < 2; start++)
+        {
+            await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token);
+            await VerifyAsync(server);
+            (await server.StopAsync(Token)).ShouldBe(ExitCodes.Success);
+        }
+
+        await RunAsync(settings, "fsck", "--deep");
+    }
+
+    /// <summary>Verifies that the server returns the recorded responses, accepts writes and is healthy.</summary>
+    public async Task VerifyAsync(ServerProcess server)
+    {
+        using var client = new CrashClient { Endpoint = server.S3Url, Name = "plain" };
+        (await client.PutAsync("new", new byte[9000], Token)).Expect(HttpStatusCode.OK);
+        (await client.DeleteAsync("new", Token)).Expect(HttpStatusCode.NoContent);
+        foreach (var expected in _expected)
+        {
+            await VerifyResponseAsync(client, expected);
+        }
+
+        using var http = new HttpClient();
+        var health = await http.GetStringAsync(new Uri(server.S3Url, "/health"), Token);
+        using var document = JsonDocument.Parse(health);
+        document.RootElement.GetProperty("status").GetString().ShouldBe("ok", health);
+    }
+
+    public void Dispose() => _directory.Dispose();
+
+    private static async Task VerifyResponseAsync(CrashClient client, ExpectedResponse expected)
+    {
+        var headers = expected.Headers.Select(header => (Name: header.Key.ToLowerInvariant(), header.Value)).OrderBy(header => header.Name, StringComparer.Ordinal);
+        var actual = (await client.SendAsync("GET", expected.Path, [], Token, [.. headers])).Expect(HttpStatusCode.OK);
+        foreach (var fragment in expected.Contains)
+        {
+            Encoding.UTF8.GetString(actual.Body).ShouldContain(fragment, customMessage: expected.Path);
+        }
+
+        if (expected.Sha256 is not null)
+        {
+            (actual.Body.Length, Convert.ToHexStringLower(SHA256.HashData(actual.Body)), actual.ETag).ShouldBe((expected.Length, expected.Sha256, expected.ETag), expected.Path);
+            actual.Headers["Content-Type"].ShouldBe(expected.Type, expected.Path);
+            foreach (var (name, value) in expected.Metadata!)
+            {
+                actual.Headers[name].ShouldBe(value, expected.Path);
+            }
+        }
+    }
+
+    /// <summary>A recorded response: an object's digest and headers, or fragments of a document.</summary>
+    private sealed record ExpectedResponse(
+        string Path,
+        Dictionary<string, string> Headers,
+        string[] Contains,
+        string? Sha256,
+        int Length,
+        string? ETag,
+        string? Type,
+        Dictionary<string, string>? Metadata);
+}
