@@ -1,22 +1,31 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+
 namespace BleepStore.Tests;
 
-/// <summary>How long a test waits for what must come.</summary>
+/// <summary>The shared timeout for anything that a test waits for.</summary>
 internal static class Patience
 {
-    /// <summary>After this long it hangs, and is not merely slow: no test fails on a busy machine. Below the time after which a server ends idle connections.</summary>
+    /// <summary>Long enough that only a hang exceeds it, even on a busy machine, and shorter than the server's idle connection timeout.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(100);
 
-    /// <summary>Returns when the condition holds; asks often, for what is waited for comes soon.</summary>
-    public static Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
+    /// <summary>Polls until the condition is true.</summary>
+    /// <exception cref="TimeoutException">The condition is still false after <see cref="Limit"/>.</exception>
+    public static Task UntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string description = "")
+        => UntilAsync(() => Task.FromResult(condition()), description);
 
-    /// <inheritdoc cref="UntilAsync(Func{bool})"/>
-    public static async Task UntilAsync(Func<Task<bool>> condition)
+    /// <inheritdoc cref="UntilAsync(Func{bool}, string)"/>
+    public static async Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string description = "")
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(Limit);
+        var started = Stopwatch.GetTimestamp();
         while (!await condition())
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(5), limit.Token);
+            if (Stopwatch.GetElapsedTime(started) > Limit)
+            {
+                throw new TimeoutException($"Timed out waiting for {description}");
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(5), TestContext.Current.CancellationToken);
         }
     }
 }

@@ -6,14 +6,22 @@ using Xunit.Runner.InProc.SystemConsole;
 
 namespace BleepStore.Tests;
 
-/// <summary>The test program: the runner of all tests, and processes of its own: one that tries changed copies of the server, one whose network is its own.</summary>
+/// <summary>Entry point of the test runner and of its mutation and cluster fault worker processes.</summary>
 internal static class Program
 {
-    public static Task<int> Main(string[] args) => args switch
+    public static Task<int> Main(string[] args)
+    {
+        // By default, every web host watches the whole working directory for appsettings.json, which is slow and exhausts inotify instances.
+        Environment.SetEnvironmentVariable("DOTNET_hostBuilder__reloadConfigOnChange", "false");
+        return RunAsync(args);
+    }
+
+    private static Task<int> RunAsync(string[] args) => args switch
     {
         [MutantWorker.Word, .. var testClasses] => new MutantWorker(testClasses).RunAsync(Console.In),
         [ClusterFaultRun.Word, .. var numbers] => ClusterFaultRun.Of([.. numbers.Select(number => int.Parse(number, CultureInfo.InvariantCulture))]).RunAsync(Console.Out),
         _ when args.Any(arg => arg is "--server" or "--internal-msbuild-node") => TestPlatformTestFramework.RunAsync(args, SelfRegisteredExtensions.AddSelfRegisteredExtensions),
+        _ when args.Contains(QuickSuite.Option) => ConsoleRunner.Run([.. args.Where(arg => arg != QuickSuite.Option), .. QuickSuite.GetFilters()]),
         _ => ConsoleRunner.Run(args),
     };
 }

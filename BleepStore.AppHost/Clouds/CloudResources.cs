@@ -52,9 +52,6 @@ internal static class CloudResources
         builder.AddCloudStore(name, settings)
             .WithSetting("METADATA__ENGINE", "cosmos")
             .WithSetting("METADATA__COSMOS__CONNECTION_STRING", $"AccountEndpoint=http://127.0.0.1:{cosmosPort}/;AccountKey={CosmosKey}")
-
-            // The emulator plans no queries, so that the client has to.
-            .WithEnvironment("AZURE_COSMOS_USE_QUERY_PLAN_INTEROP_LINUX", "true")
             .WithSetting("STORAGE__BACKEND", "azure")
             .WithSetting("STORAGE__AZURE__CONTAINER", Blobs)
             .WithSetting(

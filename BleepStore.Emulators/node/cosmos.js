@@ -1,5 +1,5 @@
 // Cosmos DB for NoSQL in memory: npm's @vercel/cosmosdb-server with what the .NET SDK needs and what the service refuses put right.
-// usage: node cosmos.js PORT   The client must set AZURE_COSMOS_USE_QUERY_PLAN_INTEROP_LINUX=true (it then plans its queries itself; the server cannot).
+// usage: node cosmos.js PORT
 'use strict';
 const crypto = require('crypto'), zlib = require('zlib');
 const [port, root] = [Number(process.argv[2]), __dirname + '/node_modules/@vercel/cosmosdb-server/lib/'];
@@ -41,9 +41,24 @@ function documents(collection, req) {
   const pk = pkHeader(req), all = collection.documents; if (!pk || pk === '[]') return all;
   const own = Object.create(all); own._data = new Map([...all._data].filter(([, d]) => JSON.stringify(partitionOf(collection, d.read())) === JSON.stringify(JSON.parse(pk)))); return own;
 }
+/** Plans a range scan, as the Cosmos DB gateway does. The SDK's alternative, its native planner, takes seconds of CPU time to load. */
+function planQuery(query) {
+  const match = /^SELECT \* FROM c WHERE (.+) ORDER BY (c\.\w+)$/.exec(query);
+  if (!match) return null;
+  const [, filter, key] = match;
+  return {
+    partitionedQueryExecutionInfoVersion: 2,
+    queryInfo: {
+      distinctType: 'None', orderBy: ['Ascending'], orderByExpressions: [key], hasSelectValue: false,
+      aggregates: [], groupByExpressions: [], groupByAliases: [], groupByAliasToAggregateType: {},
+      rewrittenQuery: `SELECT c._rid, [{"item": ${key}}] AS orderByItems, c AS payload FROM c WHERE (${filter}) AND ({documentdb-formattableorderbyquery-filter}) ORDER BY ${key}`,
+    },
+    queryRanges: [{ min: '', max: 'FF', isMinInclusive: true, isMaxInclusive: false }],
+  };
+}
 handler('query-documents', (account, req, res, { dbId, collId }) => read(req, res, 'Documents', async page => {
   const body = await json(req), c = account.database(dbId).collection(collId); if (!c.read()) return null;
-  if (is(req, 'x-ms-cosmos-is-query-plan-request')) return error(res, 400, 'This server plans no queries: set AZURE_COSMOS_USE_QUERY_PLAN_INTEROP_LINUX=true for the client.');
+  if (is(req, 'x-ms-cosmos-is-query-plan-request')) return planQuery(body.query) ?? error(res, 400, 'The emulator plans only queries of the form SELECT * FROM c WHERE ... ORDER BY c.field.');
   try { return documents(c, req).query({ parameters: [], ...body }, page); } catch (e) { if (e.badRequest) return error(res, 400, e.message); throw e; }
 }));
 handler('read-documents', (account, req, res, { dbId, collId }) => read(req, res, 'Documents', async page => { const c = account.database(dbId).collection(collId); return c.read() ? documents(c, req).read(page) : null; }));

@@ -10,6 +10,7 @@ namespace BleepStore.Tests.Api;
 /// Random requests, valid and broken in every way, made from the definitions: whatever comes, the server answers soon and never with an error of
 /// its own. <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets how many, <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run.
 /// </summary>
+[Slow]
 public sealed class RequestFuzzTests(ITestOutputHelper output)
 {
     private static readonly string[] Texts =

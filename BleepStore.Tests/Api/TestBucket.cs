@@ -36,12 +36,7 @@ internal sealed class TestBucket
         => new(host, string.Create(CultureInfo.InvariantCulture, $"bucket-{Interlocked.Increment(ref s_count)}"));
 
     /// <summary>Bytes that repeat with the seed and nowhere else.</summary>
-    public static byte[] Bytes(int count, int seed = 1)
-    {
-        var bytes = new byte[count];
-        new Random(seed).NextBytes(bytes);
-        return bytes;
-    }
+    public static byte[] Bytes(int count, int seed = 1) => SeededBytes.Create(count, seed);
 
     public static string Md5(byte[] bytes) => Convert.ToHexStringLower(MD5.HashData(bytes));
 

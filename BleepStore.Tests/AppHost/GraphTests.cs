@@ -27,6 +27,7 @@ public sealed class GraphTests
         {
             var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.BleepStore_AppHost>(
                 ["--no-dashboard", "--s3:port=0", "--admin:port=0", "--Parameters:secret-key=a-secret-of-the-graph", $"--data:directory={data}"], limit.Token);
+            using var log = new GraphLog(builder.Services);
             await using var graph = await builder.BuildAsync(limit.Token);
             await graph.StartAsync(limit.Token);
             await graph.ResourceNotifications.WaitForResourceHealthyAsync("bleepstore", limit.Token);
@@ -66,6 +67,7 @@ public sealed class GraphTests
         {
             var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.BleepStore_AppHost>(
                 ["--no-dashboard", "--profile=events", "--containers=false", "--s3:port=0", "--admin:port=0", $"--data:directory={data}"], limit.Token);
+            using var log = new GraphLog(builder.Services);
             await using var graph = await builder.BuildAsync(limit.Token);
             await graph.StartAsync(limit.Token);
             await graph.ResourceNotifications.WaitForResourceHealthyAsync("bleepstore", limit.Token);
@@ -117,6 +119,7 @@ public sealed class GraphTests
             TestRequirement.Missing("There is no /usr/lib/postgresql: install the package postgresql.");
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.BleepStore_AppHost>(
             ["--no-dashboard", "--profile=gateway", "--containers=false", "--s3:port=0", "--admin:port=0"], limit.Token);
+        using var log = new GraphLog(builder.Services);
         await using var graph = await builder.BuildAsync(limit.Token);
         await graph.StartAsync(limit.Token);
         var clients = new List<AmazonS3Client>();
@@ -145,6 +148,7 @@ public sealed class GraphTests
         limit.CancelAfter(Patience.Limit);
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.BleepStore_AppHost>(
             ["--no-dashboard", "--profile=clouds", "--s3:port=0", "--admin:port=0"], limit.Token);
+        using var log = new GraphLog(builder.Services);
         await using var graph = await builder.BuildAsync(limit.Token);
         await graph.StartAsync(limit.Token);
         foreach (var name in (string[])["bleepstore", "bleepstore-azure", "bleepstore-google"])

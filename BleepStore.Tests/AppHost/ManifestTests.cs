@@ -1,9 +1,12 @@
+using BleepStore.Tests.Api;
 using BleepStore.Tests.Golden;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>The committed manifest is what Aspire's publisher writes of the default profile.</summary>
+/// <remarks>Runs alone because it creates a temporary file in the repository, which other tests scan.</remarks>
+[Collection(nameof(Alone))]
 public sealed class ManifestTests
 {
     [Fact]

@@ -20,6 +20,7 @@ public sealed class PhotosExampleTests
             var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.Photos_AppHost>(["--Parameters:s3-secret-key=a-secret-of-the-graph"], limit.Token);
             var store = builder.Resources.OfType<BleepStoreResource>().Single();
             builder.CreateResourceBuilder(store).WithDataBindMount(data.FullName);
+            using var log = new GraphLog(builder.Services);
             await using var graph = await builder.BuildAsync(limit.Token);
             await graph.StartAsync(limit.Token);
             await graph.ResourceNotifications.WaitForResourceHealthyAsync("web", limit.Token);

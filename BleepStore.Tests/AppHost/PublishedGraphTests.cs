@@ -43,6 +43,7 @@ public sealed class PublishedGraphTests
                 DisableDashboard = true,
             });
             describe(graph);
+            using var log = new GraphLog(graph.Services);
             await using var application = graph.Build();
             await application.RunAsync(TestContext.Current.CancellationToken);
             return JsonDocument.Parse(await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken));

@@ -44,7 +44,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         _servers.Add(first);
         var clients = Enumerable.Range(0, Machines).Select(_ => new CrashClient { Endpoint = first.S3Url }).ToArray();
         await clients[0].CreateBucketAsync(Token);
-        var crowd = new CrashCrowd(clients, seed: 20261224);
+        var crowd = new CrashCrowd(clients, seed: 20261224, pause: TimeSpan.FromMilliseconds(200));
         await WriteAsync(crowd, 60);
         await first.StopAsync(Token);
 

@@ -4,7 +4,7 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
-using BleepStore.Tests.Events.Brokers;
+using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
@@ -13,7 +13,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
 {
     private static readonly IPAddress[] Addresses = [.. Enumerable.Range(1, 3).Select(last => IPAddress.Parse($"127.0.0.{last}"))];
 
-    private readonly int _port = BrokerProcess.FindFreePort();
+    private readonly int _port = TestPorts.Allocate();
     private readonly ClusterCertificates _certificates = ClusterCertificates.Create(new string('s', 32), "127.0.0.1", TimeProvider.System.GetUtcNow());
     private readonly List<PeerServer> _servers = [];
     private readonly List<string> _said = [];

@@ -77,6 +77,7 @@ public sealed class ReplicatedObjectStorageTests : ObjectStorageContract
     }
 
     [Fact]
+    [Slow]
     public async Task Damage_of_every_copy_is_an_error_and_never_wrong_bytes()
     {
         var blob = await Storage.WriteAsync(Address(), new TestSource(ManyFrames), ManyFrames, Token);

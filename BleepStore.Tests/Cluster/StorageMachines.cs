@@ -2,7 +2,7 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Blobs;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
-using BleepStore.Tests.Events.Brokers;
+using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Local;
 
 namespace BleepStore.Tests.Cluster;
@@ -12,7 +12,7 @@ internal sealed class StorageMachines(int count) : IAsyncDisposable
 {
     public ClusterCertificates Certificates { get; } = ClusterCertificates.Create(new string('s', 32), "127.0.0.1", TimeProvider.System.GetUtcNow());
 
-    public ClusterPeer[] Peers { get; } = [.. Enumerable.Range(0, count).Select(static machine => new ClusterPeer($"n{machine}", "127.0.0.1", BrokerProcess.FindFreePort()))];
+    public ClusterPeer[] Peers { get; } = [.. Enumerable.Range(0, count).Select(static machine => new ClusterPeer($"n{machine}", "127.0.0.1", TestPorts.Allocate()))];
 
     /// <summary>What lies on each that was started.</summary>
     public List<LocalStore> Stores { get; } = [];

@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Cluster;
@@ -11,9 +9,6 @@ internal sealed class ThreeMachines : IAsyncDisposable
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("bleepstore-cluster-");
 
     private readonly int[] _ports = FindFreePorts();
-
-    // Ports that were found may be taken later than others look for theirs.
-    private static int _lastPort = 21_000 + (Environment.ProcessId % 800 * 12);
 
     public ServerProcess[] Servers { get; private set; } = [];
 
@@ -71,31 +66,6 @@ internal sealed class ThreeMachines : IAsyncDisposable
         return settings;
     }
 
-    /// <summary>Three times three ports in a row, below those that the system gives to others.</summary>
-    public static int[] FindFreePorts()
-    {
-        var found = new List<int>();
-        while (found.Count < 3)
-        {
-            var port = Interlocked.Add(ref _lastPort, 3);
-            if (Enumerable.Range(port, 3).All(IsFree))
-                found.Add(port);
-        }
-
-        return [.. found];
-    }
-
-    private static bool IsFree(int port)
-    {
-        try
-        {
-            using var listener = new TcpListener(IPAddress.Loopback, port);
-            listener.Start();
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
+    /// <summary>Allocates three consecutive ports per node and returns each node's first port.</summary>
+    public static int[] FindFreePorts() => [TestPorts.Allocate(3), TestPorts.Allocate(3), TestPorts.Allocate(3)];
 }

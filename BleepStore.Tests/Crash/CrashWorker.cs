@@ -101,10 +101,5 @@ internal sealed class CrashWorker(int number, CrashClient client, int seed)
 
     private static List<byte[]> PartsOf(string key, int version) => [Fill(key, version, 5 << 20), Fill(key, version + 1, 1000 + version)];
 
-    private static byte[] Fill(string key, int version, int length)
-    {
-        var body = new byte[length];
-        new Random((version * 31) + key.Sum(c => c)).NextBytes(body);
-        return body;
-    }
+    private static byte[] Fill(string key, int version, int length) => SeededBytes.Create(length, (version * 31) + key.Sum(c => c));
 }

@@ -22,6 +22,7 @@ public sealed class EventKillTests(ITestOutputHelper output)
     private readonly ConcurrentDictionary<string, string> _acknowledged = new(StringComparer.Ordinal);
     private readonly ConcurrentBag<string> _refused = [];
     private int _changes;
+    private volatile bool _isBrokerStarting;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -58,7 +59,9 @@ public sealed class EventKillTests(ITestOutputHelper output)
             {
                 await broker.KillAsync();
                 await WaitForChangesAsync(Volatile.Read(ref _changes) + (ChangesPerRound / 5), writers);
+                _isBrokerStarting = true;
                 await broker.RestartAsync(Token);
+                _isBrokerStarting = false;
             }
         }
 
@@ -83,6 +86,10 @@ public sealed class EventKillTests(ITestOutputHelper output)
     {
         for (var change = 0; !end.IsCancellationRequested; change++)
         {
+            // At full speed, the writers starve a starting broker of CPU time and build up a large backlog.
+            if (_isBrokerStarting)
+                await Task.Delay(200, Token);
+
             var key = string.Create(CultureInfo.InvariantCulture, $"{writer}-{change / 4 % 5}");
             try
             {

@@ -62,12 +62,7 @@ internal sealed class FaultBed : IAsyncDisposable
     }
 
     /// <summary>The bytes that a key's object has.</summary>
-    public static byte[] BodyOf(string key, int length)
-    {
-        var body = new byte[length];
-        new Random(key.Aggregate(length, (seed, c) => unchecked((seed * 31) + c))).NextBytes(body);
-        return body;
-    }
+    public static byte[] BodyOf(string key, int length) => SeededBytes.Create(length, key.Aggregate(length, (seed, c) => unchecked((seed * 31) + c)));
 
     /// <summary>PUTs an object and remembers it when that was acknowledged; a refusal must be S3's, with that code.</summary>
     /// <returns>True when it was stored.</returns>

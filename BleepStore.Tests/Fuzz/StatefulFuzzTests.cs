@@ -11,6 +11,7 @@ namespace BleepStore.Tests.Fuzz;
 /// model's, and nothing makes the server fail or hang. <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run, <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets how many
 /// requests, <c>BLEEPSTORE_LONG=1</c> makes them a hundred thousand.
 /// </summary>
+[Slow]
 public sealed class StatefulFuzzTests(ITestOutputHelper output)
 {
     private const int ShortRun = 2500;

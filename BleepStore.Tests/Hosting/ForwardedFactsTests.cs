@@ -43,7 +43,7 @@ public sealed class ForwardedFactsTests
         using var answer = await server.CreateAdminClient().SendAsync(request, TestContext.Current.CancellationToken);
 
         ((int)answer.StatusCode).ShouldBe(401);
-        server.Log.Lines.ShouldContain(line => line.Contains("from 192.0.2.7 was denied", StringComparison.Ordinal));
+        await server.Log.WaitForAsync("from 192.0.2.7 was denied");
     }
 
     [Theory]

@@ -26,7 +26,8 @@ public sealed class SecretsInLogsTests
         (await new QueryClient(server, key["AccessKeyId"]!, key["SecretAccessKey"]!).S3Async("GET", "/logged")).Status.ShouldBe(403);
         (await root.S3Async("DELETE", "/logged")).Status.ShouldBe(409);
 
-        // The lines of those requests are there: a log that nobody wrote would hide everything.
+        // Stopping the server ensures that every request has been logged.
+        await server.StopAsync(TestContext.Current.CancellationToken);
         var log = string.Join('\n', server.Log.Lines);
         log.ShouldContain("PutObject");
         foreach (var secret in (string[])["root-secret-4711", "user-secret-4712", key["SecretAccessKey"]!, session["SecretAccessKey"]!, session["SessionToken"]!, CustomerKey, url.Split("X-Amz-Signature=")[1]])

@@ -96,7 +96,7 @@ public sealed class TrustedProxyTests
     [InlineData("10.0.0.0/8", 403, 403, "http://")]
     public async Task A_policy_that_demands_TLS_lets_clients_of_a_trusted_proxy_in(string trusted, int overTls, int fromOffice, string location)
     {
-        await using var server = await TestServer.StartAsync(options => options.Set("server.trusted_proxies", trusted).Set("server.buckets", "secure"));
+        await using var server = await TestServer.StartAsync(options => options.Set("auth.secret_key", "private-secret").Set("server.trusted_proxies", trusted).Set("server.buckets", "secure"));
         var token = TestContext.Current.CancellationToken;
         var policy = """
             {"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*","Action":"s3:ListBucket","Resource":"arn:aws:s3:::secure",
@@ -112,7 +112,7 @@ public sealed class TrustedProxyTests
         var complete = new TestRequest("POST", $"/secure/a?uploadId={upload}", "s3.example.com")
             .WithBody($"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>");
         (await SendAsync(server, complete)).Element("Location").ShouldStartWith(location);
-        server.Log.Lines.ShouldContain(line => line.Contains(trusted[0] == '1' && overTls == 200 ? "remote=192.0.2.7 " : "remote=127.0.0.1 ", StringComparison.Ordinal));
+        await server.Log.WaitForAsync(trusted[0] == '1' && overTls == 200 ? "remote=192.0.2.7 " : "remote=127.0.0.1 ");
         server.Log.Lines.Count(line => line.Contains("name it in server.trusted_proxies", StringComparison.Ordinal)).ShouldBe(overTls == 200 ? 0 : 1);
     }
 
@@ -125,7 +125,7 @@ public sealed class TrustedProxyTests
     [InlineData("s3.example.com", "s3.example.com", "other.example.com", null)]
     public async Task The_host_that_was_signed_verifies_however_the_proxy_passes_it_on(string signed, string host, string? forwardedHost, string? port)
     {
-        await using var server = await TestServer.StartAsync(options => options.Set("server.trusted_proxies", "127.0.0.1"));
+        await using var server = await TestServer.StartAsync(options => options.Set("auth.secret_key", "private-secret").Set("server.trusted_proxies", "127.0.0.1"));
         var request = new TestRequest("GET", "/", signed);
         new TestSigner(server.AccessKey, server.SecretKey).SignHeader(request, TimeProvider.System.GetUtcNow());
         request.Host = host;

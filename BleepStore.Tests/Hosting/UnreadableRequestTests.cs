@@ -29,7 +29,7 @@ public sealed class UnreadableRequestTests(TestServerFixture fixture) : IClassFi
         answer.Outcome.ShouldBe(outcome);
         var id = answer.Header("x-amz-request-id").ShouldNotBeNull();
         answer.Element("RequestId").ShouldBe(id);
-        fixture.Server.Log.Lines.ShouldContain(line => line.Contains($"request_id={id}", StringComparison.Ordinal));
+        await fixture.Server.Log.WaitForAsync($"request_id={id}");
     }
 
     [Fact]

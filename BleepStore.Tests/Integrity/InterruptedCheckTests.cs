@@ -18,6 +18,7 @@ namespace BleepStore.Tests.Integrity;
 /// <summary>
 /// Whatever happens on a running server between any two steps of a check, and however fast it is collected, is no finding: every step is tried.
 /// </summary>
+[Slow]
 public sealed class InterruptedCheckTests : IAsyncDisposable
 {
     private const string Bucket = "bucket";

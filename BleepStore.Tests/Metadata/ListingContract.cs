@@ -43,7 +43,7 @@ public abstract class ListingContract<TEngine> : StoreTest<TEngine>
         await PutAllAsync(keys);
         keys.Sort(string.CompareOrdinal);
 
-        foreach (var size in new[] { 1000, 999, 7 })
+        foreach (var size in new[] { 1000, 999 })
         {
             (await AllAsync("", "", size)).ShouldBe(keys);
         }
@@ -53,6 +53,7 @@ public abstract class ListingContract<TEngine> : StoreTest<TEngine>
             (await AllAsync("", "/", size)).ShouldBe(keys.Select(key => key[..7]).Distinct(StringComparer.Ordinal));
         }
 
+        (await AllAsync("dir-36/", "", 7)).ShouldBe(keys.Where(key => key.StartsWith("dir-36/", StringComparison.Ordinal)));
         (await AllAsync("dir-05/", "/", 3)).Count.ShouldBe(11);
         (await AllAsync("dir-05/sub-", "-", 2)).ShouldBe(keys.Where(key => key.StartsWith("dir-05/sub-", StringComparison.Ordinal)));
     }

@@ -13,6 +13,7 @@ namespace BleepStore.Tests.Metadata;
 /// Random commands on two engines: every outcome, and then everything that queries tell, must be the same. A failure prints its seed;
 /// <c>BLEEPSTORE_MODEL_SEED</c> begins with it, <c>BLEEPSTORE_MODEL_RUNS</c> says with how many.
 /// </summary>
+[Slow]
 public sealed class MetadataModelTest
 {
     private const int Steps = 400;

@@ -10,6 +10,7 @@ public sealed class ReplicatedBookkeepingTests : BookkeepingContract<ReplicatedE
 public sealed class ReplicatedMultipartTests : MultipartContract<ReplicatedEngine>;
 
 /// <summary>The contract on rows that every machine has.</summary>
+[Slow]
 public sealed class ReplicatedListingTests : ListingContract<ReplicatedEngine>;
 
 /// <summary>The contract on rows that every machine has.</summary>
@@ -22,6 +23,7 @@ public sealed class ReplicatedIdentityTests : IdentityContract<ReplicatedEngine>
 public sealed class ReplicatedVersionTests : VersionContract<ReplicatedEngine>;
 
 /// <summary>The contract on rows that every machine has.</summary>
+[Slow]
 public sealed class ReplicatedVersionListingTests : VersionListingContract<ReplicatedEngine>;
 
 /// <summary>The contract on rows that every machine has.</summary>

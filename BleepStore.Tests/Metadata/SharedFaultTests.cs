@@ -22,6 +22,7 @@ public sealed class SharedFaultTests
     [InlineData("ProvisionedThroughputExceededException")]
     [InlineData("RequestLimitExceeded")]
     [InlineData(InternalError)]
+    [Slow]
     public async Task Faults_that_pass_are_not_seen_by_clients(string fault)
     {
         await using var server = await DynamoServer.StartAsync();

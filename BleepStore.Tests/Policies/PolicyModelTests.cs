@@ -6,6 +6,7 @@ using BleepStore.Api.Rules.Policies;
 namespace BleepStore.Tests.Policies;
 
 /// <summary>Random policies and questions, answered by the engine and by a second one that was written to be obvious, not fast.</summary>
+[Slow]
 public sealed class PolicyModelTests
 {
     private static readonly string[] Actions = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"];

@@ -46,7 +46,7 @@ internal sealed class AreaProgress(IReadOnlyDictionary<string, int> classes)
                 $"{(int)elapsed.TotalMinutes,3}:{elapsed.Seconds:00}  {_tests.Passed} passed, {_tests.Failed} failed, {_tests.Skipped} skipped");
             var running = _started.Where(area => area.Value > _ended.GetValueOrDefault(area.Key)).Select(area => area.Key).Order(StringComparer.Ordinal).ToArray();
             line += _done.Count > 0 ? $"; done: {string.Join(", ", _done)}" : "";
-            line += running.Length > 0 ? $"; at work: {string.Join(", ", running)}" : "";
+            line += running.Length > 0 ? $"; running: {string.Join(", ", running)}" : "";
             _done.Clear();
             return line;
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Tests.AppHost;
 using BleepStore.Tests.Clients;
 using BleepStore.Tests.Clients.Cli;
+using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Crash;
 using BleepStore.Tests.Events;
 using BleepStore.Tests.Progress;
@@ -11,11 +12,17 @@ using Xunit.v3;
 
 namespace BleepStore.Tests.Progress;
 
-/// <summary>Classes that take a minute or more begin first, so that none runs on alone when all others have ended.</summary>
+/// <summary>Starts the longest test classes first so that none of them runs alone at the end.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly ImmutableArray<string> Long =
-        [.. new[] { typeof(ClientTests), typeof(KillTests), typeof(EventKillTests), typeof(GraphTests), typeof(CrashDiskTests), typeof(CliStoryTests) }.Select(static type => $" {type.FullName} ")];
+    [
+        .. new[]
+        {
+            typeof(ClientTests), typeof(ClusterMembersTests), typeof(ClusterRecoveryTests), typeof(ClusterKillTests), typeof(KillTests),
+            typeof(EventKillTests), typeof(GraphTests), typeof(CrashDiskTests), typeof(CliStoryTests),
+        }.Select(static type => $" {type.FullName} "),
+    ];
 
     /// <inheritdoc/>
     public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections)

@@ -122,10 +122,9 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
 
         var user = new QueryClient(fixture.Server, accessKey, secret);
         (await user.ListUsersAsync()).ShouldBe("AccessDenied");
-        (await user.ListUsersAsync()).ShouldBe("AccessDenied", "the line of the one before is written by now");
+        await fixture.Server.Log.WaitForAsync(accessKey);
 
         var log = string.Join('\n', fixture.Server.Log.Lines);
-        log.ShouldContain(accessKey);
         log.ShouldNotContain(secret);
     }
 

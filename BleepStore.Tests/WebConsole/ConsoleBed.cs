@@ -1,6 +1,5 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Processes;
 using BleepStore.Tests.WebConsole;
 using Microsoft.Playwright;
@@ -12,7 +11,7 @@ namespace BleepStore.Tests.WebConsole;
 /// <summary>One server and one browser for all tests of the console, started by the first that asks.</summary>
 public sealed class ConsoleBed : IAsyncDisposable
 {
-    private const string Chromium = "/usr/bin/chromium";
+    private const string Chromium = "/usr/bin/chromium-headless-shell";
 
     /// <summary>A user who may read the buckets of tests and do nothing else, not even list them.</summary>
     public const string Reader = "reader";
@@ -55,7 +54,7 @@ public sealed class ConsoleBed : IAsyncDisposable
         {
             if (_server is null)
             {
-                _refuser.Prefixes.Add($"http://127.0.0.1:{BrokerProcess.FindFreePort()}/");
+                _refuser.Prefixes.Add($"http://127.0.0.1:{TestPorts.Allocate()}/");
                 _refuser.Start();
                 _ = RefuseAsync();
                 _server = await ServerProcess.StartAsync(Options, TestContext.Current.CancellationToken);
@@ -73,7 +72,7 @@ public sealed class ConsoleBed : IAsyncDisposable
     public async Task<IBrowser> GetBrowserAsync()
     {
         if (!File.Exists(Chromium))
-            TestRequirement.Missing($"There is no {Chromium}: install the package chromium.");
+            TestRequirement.Missing($"There is no {Chromium}: install the package chromium-headless-shell.");
         await _turn.WaitAsync(TestContext.Current.CancellationToken);
         try
         {

@@ -54,7 +54,7 @@ public sealed class AzureTestStorage : ITestStorage
     {
         await _azurite.InitializeAsync();
         _azurite.Require();
-        return await Claim.ByAsync(await AzureObjectStorage.OpenAsync(_azurite.ConnectionString, Azurite.Container, "store/", TimeProvider.System, CancellationToken.None));
+        return await Claim.ByAsync(await AzureObjectStorage.OpenAsync(_azurite.ConnectionString, _azurite.Container, "store/", TimeProvider.System, CancellationToken.None));
     }
 
     public ValueTask DisposeAsync() => _azurite.DisposeAsync();

@@ -11,7 +11,12 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
     private const int Seed = 20261224;
     private const int Seconds = 30;
 
-    private static readonly Dictionary<string, string> Surroundings = new(StringComparer.Ordinal) { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin", ["HOME"] = Path.GetTempPath() };
+    private static readonly Dictionary<string, string> Surroundings = new(StringComparer.Ordinal)
+    {
+        ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin",
+        ["HOME"] = Path.GetTempPath(),
+        ["BLEEPSTORE_TEST_SERVER"] = RepositoryPaths.ServerExecutable,
+    };
 
     [Fact]
     public async Task Cut_cables_pauses_and_kills_lose_nothing_and_let_nobody_see_what_is_past()

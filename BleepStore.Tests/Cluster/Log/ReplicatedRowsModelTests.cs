@@ -9,6 +9,7 @@ namespace BleepStore.Tests.Cluster.Log;
 /// Three machines of which one at a time is stopped, loses what its disk had not written, or all that it had, and sometimes the power of all is cut, while they commit and the log forgets what it may. Every
 /// machine has the rows of a dictionary whenever it is asked. <c>BLEEPSTORE_LONG=1</c> takes a thousand seeds.
 /// </summary>
+[Slow]
 public sealed class ReplicatedRowsModelTests : IAsyncDisposable
 {
     private const int Count = 3;

@@ -128,12 +128,7 @@ internal sealed class RecordedWorker(int number, CrashClient client, FileRecorde
 
     private string KeyOf(int index) => string.Create(CultureInfo.InvariantCulture, $"worker-{number}/key-{index}");
 
-    private byte[] NewBody(int length)
-    {
-        var body = new byte[length];
-        new Random(HashCode.Combine(seed, ++_bodies)).NextBytes(body);
-        return body;
-    }
+    private byte[] NewBody(int length) => SeededBytes.Create(length, HashCode.Combine(seed, ++_bodies));
 
     private static string? ContentOf(byte[]? content) => content is null ? null : History.ContentOf(content);
 }

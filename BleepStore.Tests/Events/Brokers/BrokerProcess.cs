@@ -50,14 +50,6 @@ internal sealed class BrokerProcess : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>A port of 127.0.0.1 that nobody has at the moment.</summary>
-    public static int FindFreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
-
     /// <summary>Waits until the program answers; one that ends first fails with what it wrote.</summary>
     public async Task WaitUntilAsync(Func<Task<bool>> answers, CancellationToken cancellationToken)
     {
@@ -87,7 +79,6 @@ internal sealed class BrokerProcess : IAsyncDisposable
         },
         cancellationToken);
 
-    /// <summary>SIGKILL, and waits for the end.</summary>
     /// <summary>Sends it a signal.</summary>
     public void Send(int signal) => ProcessSignal.Send(_process.Id, signal);
 

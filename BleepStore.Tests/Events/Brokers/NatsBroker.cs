@@ -9,7 +9,7 @@ internal sealed class NatsBroker : IBroker
     private const string Program = "/usr/sbin/nats-server";
 
     private readonly TemporaryDirectory _data = new();
-    private readonly string _port = BrokerProcess.FindFreePort().ToString(CultureInfo.InvariantCulture);
+    private readonly string _port = TestPorts.Allocate().ToString(CultureInfo.InvariantCulture);
     private BrokerProcess _process;
 
     private NatsBroker() => _process = Launch();

@@ -9,9 +9,9 @@ internal sealed class RabbitMqBroker : IBroker
     private const string Program = "/usr/lib/rabbitmq/bin/rabbitmq-server";
 
     private readonly TemporaryDirectory _data = new();
-    private readonly int _port = BrokerProcess.FindFreePort();
-    private readonly int _namesPort = BrokerProcess.FindFreePort();
-    private readonly int _nodePort = BrokerProcess.FindFreePort();
+    private readonly int _port = TestPorts.Allocate();
+    private readonly int _namesPort = TestPorts.Allocate();
+    private readonly int _nodePort = TestPorts.Allocate();
     private readonly BrokerProcess _names;
     private BrokerProcess _process;
 
@@ -86,7 +86,7 @@ internal sealed class RabbitMqBroker : IBroker
             ["RABBITMQ_ENABLED_PLUGINS_FILE"] = _data.Join("enabled_plugins"),
             ["RABBITMQ_CONFIG_FILE"] = _data.Join("rabbitmq.conf"),
             ["RABBITMQ_CONF_ENV_FILE"] = _data.Join("none"),
-            ["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] = "-kernel inet_dist_use_interface {127,0,0,1} +S 2:2 +sbwt none",
+            ["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] = "-kernel inet_dist_use_interface {127,0,0,1} +S 2:2 +sbwt none +sbwtdcpu none +sbwtdio none",
             ["ERL_CRASH_DUMP"] = _data.Join("crash"),
 
             // Then the script becomes the server, instead of waiting for it.

@@ -19,7 +19,7 @@ internal sealed class RedisBroker : IBroker
         _process = Launch();
     }
 
-    public int Port { get; } = BrokerProcess.FindFreePort();
+    public int Port { get; } = TestPorts.Allocate();
 
     public string Url => $"redis://:{Uri.EscapeDataString(Password)}@127.0.0.1:{Port}";
 

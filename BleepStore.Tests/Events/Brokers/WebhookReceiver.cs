@@ -9,7 +9,7 @@ internal sealed class WebhookReceiver : IBroker
     public const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 
     private readonly TemporaryDirectory _data = new();
-    private readonly int _port = BrokerProcess.FindFreePort();
+    private readonly int _port = TestPorts.Allocate();
     private BrokerProcess _process;
 
     private WebhookReceiver() => _process = Launch();

@@ -42,7 +42,7 @@ internal sealed class TestProvider : IAsyncDisposable
     public string KeysUrl { get; set; }
 
     /// <summary>The key that it signs with; the only one that it publishes.</summary>
-    public TestProviderKey Key { get; set; } = new("first");
+    public TestProviderKey Key { get; set; } = TestProviderKey.CreateDefault();
 
     /// <summary>How often its keys were asked for.</summary>
     public int Fetches => _fetches;

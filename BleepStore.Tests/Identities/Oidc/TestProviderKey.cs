@@ -6,9 +6,11 @@ using System.Text.Json.Nodes;
 namespace BleepStore.Tests.Identities.Oidc;
 
 /// <summary>A key that a test's provider signs with: its own reading of https://www.rfc-editor.org/rfc/rfc7518, apart from the server's library.</summary>
-internal sealed class TestProviderKey(string id, string algorithm = "RS256") : IDisposable
+internal sealed class TestProviderKey(string id, string algorithm = "RS256", RSA? rsaKey = null) : IDisposable
 {
-    private readonly RSA? _rsa = algorithm[0] is 'R' or 'P' ? RSA.Create(2048) : null;
+    private static readonly RSAParameters DefaultParameters = GenerateParameters();
+
+    private readonly RSA? _rsa = algorithm[0] is 'R' or 'P' ? rsaKey ?? RSA.Create(2048) : null;
 
     private readonly ECDsa? _ecdsa = algorithm switch
     {
@@ -23,6 +25,9 @@ internal sealed class TestProviderKey(string id, string algorithm = "RS256") : I
     public string Algorithm { get; } = algorithm;
 
     private HashAlgorithmName Hash => new("SHA" + Algorithm[2..]);
+
+    /// <summary>Returns a copy of one shared key, because generating an RSA key takes longer than most tests.</summary>
+    public static TestProviderKey CreateDefault() => new("first", rsaKey: RSA.Create(DefaultParameters));
 
     /// <summary>The public half, as providers publish it.</summary>
     public JsonObject ToJwk()
@@ -60,5 +65,11 @@ internal sealed class TestProviderKey(string id, string algorithm = "RS256") : I
     {
         _rsa?.Dispose();
         _ecdsa?.Dispose();
+    }
+
+    private static RSAParameters GenerateParameters()
+    {
+        using var key = RSA.Create(2048);
+        return key.ExportParameters(includePrivateParameters: true);
     }
 }

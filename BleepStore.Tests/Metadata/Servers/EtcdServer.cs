@@ -12,8 +12,8 @@ internal sealed class EtcdServer : IAsyncDisposable
 
     private EtcdServer(string scheme, string[] flags)
     {
-        Endpoint = new UriBuilder(Url(BrokerProcess.FindFreePort())) { Scheme = scheme }.Uri;
-        var peer = Url(BrokerProcess.FindFreePort());
+        Endpoint = new UriBuilder(Url(TestPorts.Allocate())) { Scheme = scheme }.Uri;
+        var peer = Url(TestPorts.Allocate());
         _process = new BrokerProcess(new ToolCommand(
             "etcd",
             [
@@ -24,8 +24,8 @@ internal sealed class EtcdServer : IAsyncDisposable
 
     public Uri Endpoint { get; }
 
-    /// <summary>Starts one with its usual limits.</summary>
-    public static Task<EtcdServer> StartAsync() => StartAsync("http", []);
+    /// <summary>Starts etcd with its default limits. No test cuts its power, so it skips fsync.</summary>
+    public static Task<EtcdServer> StartAsync() => StartAsync("http", ["--unsafe-no-fsync"]);
 
     /// <summary>Starts one as clusters need it.</summary>
     public static Task<EtcdServer> StartForClusterAsync() => StartAsync("http", ["--max-request-bytes", "16777216"]);

@@ -14,7 +14,7 @@ internal sealed class PostgresServer : IAsyncDisposable
 
     private PostgresServer(string programs, bool isDurable) => (_programs, _isDurable) = (programs, isDurable);
 
-    public int Port { get; } = BrokerProcess.FindFreePort();
+    public int Port { get; } = TestPorts.Allocate();
 
     public string ConnectionString => string.Create(CultureInfo.InvariantCulture, $"Host=127.0.0.1;Port={Port};Username=bleep;Database=postgres");
 

@@ -4,12 +4,16 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Metadata.Servers;
 
-/// <summary>An imitation of a cloud's database that Node.js runs, in memory.</summary>
+/// <summary>An in-memory cloud service emulator that runs on Node.js.</summary>
 internal sealed class ScriptedServer : IAsyncDisposable
 {
+    private static readonly string Folder = Path.Combine(RepositoryPaths.Root, "BleepStore.Emulators", "node");
+
     private readonly BrokerProcess _process;
 
     private ScriptedServer(int port, BrokerProcess process) => (Port, _process) = (port, process);
+
+    public static bool IsInstalled => Directory.Exists(Path.Combine(Folder, "node_modules"));
 
     public int Port { get; }
 
@@ -17,25 +21,23 @@ internal sealed class ScriptedServer : IAsyncDisposable
     public string CosmosConnectionString
         => $"AccountEndpoint=http://127.0.0.1:{Port}/;AccountKey=C2y6yDjf5/R+ob0N8A7Cgv30VRDJIWEHLM+4QDU5DE2nQ9nDuVTqobD4b8mGGyPMbIZnqyMsEcaGQy67XIw/Jw==";
 
-    public static Task<ScriptedServer> StartCosmosAsync()
-    {
-        // The imitation plans no queries, so that the client has to.
-        Environment.SetEnvironmentVariable("AZURE_COSMOS_USE_QUERY_PLAN_INTEROP_LINUX", "true");
-        return StartAsync("cosmos.js");
-    }
+    public static Task<ScriptedServer> StartCosmosAsync() => StartAsync("cosmos.js", port => [port]);
 
     public static Task<ScriptedServer> StartFirestoreAsync()
-        => StartAsync("firestore.js", Path.Combine(RepositoryPaths.Root, "BleepStore.Metadata", "Firestore", "firestore.proto"));
+        => StartAsync("firestore.js", port => [port, Path.Combine(RepositoryPaths.Root, "BleepStore.Metadata", "Firestore", "firestore.proto")]);
+
+    public static Task<ScriptedServer> StartAzuriteAsync() => StartAsync(
+        "node_modules/azurite/dist/src/blob/main.js",
+        port => ["--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--silent", "--skipApiVersionCheck", "--disableTelemetry"]);
 
     public async ValueTask DisposeAsync() => await _process.DisposeAsync();
 
-    private static async Task<ScriptedServer> StartAsync(string script, params string[] arguments)
+    private static async Task<ScriptedServer> StartAsync(string script, Func<string, string[]> getArguments)
     {
-        var folder = Path.Combine(RepositoryPaths.Root, "BleepStore.Emulators", "node");
-        if (!Directory.Exists(Path.Combine(folder, "node_modules")))
-            TestRequirement.Missing($"The packages of {folder} are not installed: ./test.sh does so.");
-        var port = BrokerProcess.FindFreePort();
-        var server = new ScriptedServer(port, new BrokerProcess(new ToolCommand("node", [Path.Combine(folder, script), port.ToString(CultureInfo.InvariantCulture), .. arguments])));
+        if (!IsInstalled)
+            TestRequirement.Missing($"The npm packages in {Folder} are missing. Run ./test.sh to install them.");
+        var port = TestPorts.Allocate();
+        var server = new ScriptedServer(port, new BrokerProcess(new ToolCommand("node", [Path.Combine(Folder, script), .. getArguments(port.ToString(CultureInfo.InvariantCulture))])));
         await server._process.WaitForPortAsync(port, CancellationToken.None);
         return server;
     }

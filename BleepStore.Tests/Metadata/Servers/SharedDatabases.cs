@@ -13,6 +13,7 @@ public sealed class SharedDatabases : IAsyncDisposable
     private static readonly StartedOnce<EtcdServer> Etcd = new(EtcdServer.StartAsync);
     private static readonly StartedOnce<ScriptedServer> Cosmos = new(ScriptedServer.StartCosmosAsync);
     private static readonly StartedOnce<ScriptedServer> Firestore = new(ScriptedServer.StartFirestoreAsync);
+    private static readonly StartedOnce<ScriptedServer> Azurite = new(ScriptedServer.StartAzuriteAsync);
 
     /// <summary>PostgreSQL; each store takes a schema of its own.</summary>
     internal static Task<PostgresServer> GetPostgresAsync() => Postgres.GetAsync();
@@ -29,6 +30,9 @@ public sealed class SharedDatabases : IAsyncDisposable
     /// <summary>Firestore's API; each store takes a collection of its own.</summary>
     internal static Task<ScriptedServer> GetFirestoreAsync() => Firestore.GetAsync();
 
+    /// <summary>The Azure Blob Storage emulator. Each fixture creates its own container.</summary>
+    internal static Task<ScriptedServer> GetAzuriteAsync() => Azurite.GetAsync();
+
     public async ValueTask DisposeAsync()
     {
         await Postgres.DisposeAsync();
@@ -36,6 +40,7 @@ public sealed class SharedDatabases : IAsyncDisposable
         await Etcd.DisposeAsync();
         await Cosmos.DisposeAsync();
         await Firestore.DisposeAsync();
+        await Azurite.DisposeAsync();
     }
 
     private sealed class StartedOnce<T>(Func<Task<T>> start) : IAsyncDisposable

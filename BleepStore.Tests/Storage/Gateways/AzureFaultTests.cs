@@ -13,5 +13,5 @@ public sealed class AzureFaultTests(Azurite azurite) : ProviderFaultTests, IClas
     }
 
     private protected override IBlobProvider Connect(Uri endpoint, string prefix)
-        => AzureObjectStorage.Connect(Azurite.ConnectionStringAt(endpoint.Port), Azurite.Container, prefix);
+        => AzureObjectStorage.Connect(Azurite.ConnectionStringAt(endpoint.Port), azurite.Container, prefix);
 }

@@ -10,7 +10,7 @@ public sealed class AzureServerTests(Azurite azurite) : IClassFixture<Azurite>
         await ProcessClient.ShouldServeAsync(new Dictionary<string, string?>
         {
             ["BLEEPSTORE__STORAGE__BACKEND"] = "azure",
-            ["BLEEPSTORE__STORAGE__AZURE__CONTAINER"] = Azurite.Container,
+            ["BLEEPSTORE__STORAGE__AZURE__CONTAINER"] = azurite.Container,
             ["BLEEPSTORE__STORAGE__AZURE__PREFIX"] = "server/",
             ["AZURE_STORAGE_CONNECTION_STRING"] = azurite.ConnectionString,
         });

@@ -9,6 +9,6 @@ public sealed class AzureStorageTests(Azurite azurite) : ProviderContract, IClas
     private protected override ValueTask<IBlobProvider> ConnectAsync(string prefix)
     {
         azurite.Require();
-        return ValueTask.FromResult<IBlobProvider>(AzureObjectStorage.Connect(azurite.ConnectionString, Azurite.Container, prefix));
+        return ValueTask.FromResult<IBlobProvider>(AzureObjectStorage.Connect(azurite.ConnectionString, azurite.Container, prefix));
     }
 }

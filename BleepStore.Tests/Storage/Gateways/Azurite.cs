@@ -1,22 +1,16 @@
-using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using Azure.Storage.Blobs;
+using BleepStore.Tests.Metadata;
+using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>Microsoft's emulator of Azure Blob Storage on a free port, in memory; one for all tests of a class.</summary>
+/// <summary>A new container in the shared Azure Blob Storage emulator.</summary>
 public sealed class Azurite : IAsyncLifetime
 {
-    public const string Container = "blobs";
+    public string Container { get; } = SharedEngines.NewName("blobs").Replace('_', '-');
 
-    private static readonly string Program = Path.Combine(
-        RepositoryPaths.Root, "BleepStore.Emulators", "node", "node_modules", "azurite", "dist", "src", "blob", "main.js");
-
-    private Process? _process;
-
-    /// <summary>With the account and key that every emulator has.</summary>
+    /// <summary>A connection string with the emulator's well-known account and key.</summary>
     public string ConnectionString => ConnectionStringAt(Port);
 
     public int Port { get; private set; }
@@ -27,65 +21,22 @@ public sealed class Azurite : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        if (!File.Exists(Program))
+        // A fixture cannot skip tests, so each test calls Require.
+        if (ScriptedServer.IsInstalled)
         {
-            // Tests say so, since a fixture cannot be skipped.
-            return;
+            Port = (await SharedDatabases.GetAzuriteAsync()).Port;
+            await new BlobContainerClient(ConnectionString, Container).CreateAsync(cancellationToken: TestContext.Current.CancellationToken);
         }
-
-        using (var free = new TcpListener(IPAddress.Loopback, 0))
-        {
-            free.Start();
-            Port = ((IPEndPoint)free.LocalEndpoint).Port;
-        }
-
-        string[] arguments = [Program, "--blobHost", "127.0.0.1", "--blobPort", $"{Port}", "--inMemoryPersistence", "--silent", "--skipApiVersionCheck", "--disableTelemetry"];
-        _process = Process.Start(new ProcessStartInfo("node", arguments) { RedirectStandardOutput = true, UseShellExecute = false })!;
-        AppDomain.CurrentDomain.ProcessExit += (_, _) => End();
-        var container = new BlobContainerClient(ConnectionString, Container);
-        using var limit = new CancellationTokenSource(Patience.Limit);
-        while (!await IsListeningAsync(limit.Token))
-        {
-            await Task.Delay(50, limit.Token);
-        }
-
-        await container.CreateIfNotExistsAsync(cancellationToken: limit.Token);
     }
 
-    public ValueTask DisposeAsync()
-    {
-        End();
-        return ValueTask.CompletedTask;
-    }
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>Skips the test where the emulator is not installed.</summary>
+    /// <summary>Skips the test if the emulator is not installed.</summary>
     public void Require()
     {
-        if (_process is null)
+        if (Port == 0)
         {
-            TestRequirement.Missing("Azurite is not installed: npm ci --ignore-scripts in BleepStore.Emulators/node.");
-        }
-    }
-
-    private void End()
-    {
-        if (_process is { HasExited: false })
-        {
-            _process.Kill();
-        }
-    }
-
-    private async Task<bool> IsListeningAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            using var client = new TcpClient();
-            await client.ConnectAsync(IPAddress.Loopback, Port, cancellationToken);
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
+            TestRequirement.Missing("Azurite is not installed. Run ./test.sh to install it.");
         }
     }
 }

@@ -1,0 +1,38 @@
+using BleepStore.Tests.Api;
+using BleepStore.Tests.Api.Pairs;
+using BleepStore.Tests.AppHost;
+using BleepStore.Tests.Clients;
+using BleepStore.Tests.Crash;
+using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Metadata;
+using BleepStore.Tests.WebConsole;
+
+namespace BleepStore.Tests;
+
+/// <summary>Verifies which tests <c>--quick</c> selects.</summary>
+public sealed class QuickSuiteTests
+{
+    private static readonly List<string> Filters = QuickSuite.GetFilters();
+
+    [Theory]
+    [InlineData(typeof(KillTests))]
+    [InlineData(typeof(GraphTests))]
+    [InlineData(typeof(TwoServersRaceTests))]
+    [InlineData(typeof(PostgresRowStoreTests))]
+    [InlineData(typeof(SignInTests))]
+    public void Classes_that_need_a_process_are_excluded(Type type) => Filters.ShouldContain(type.FullName!);
+
+    [Theory]
+    [InlineData(typeof(MemoryCopyTests))]
+    [InlineData(typeof(UnreadableRequestTests))]
+    [InlineData(typeof(ReplicatedRowStoreTests))]
+    public void In_process_classes_are_included(Type type) => Filters.ShouldNotContain(filter => filter.StartsWith(type.FullName!, StringComparison.Ordinal));
+
+    [Fact]
+    public void A_mixed_class_keeps_its_in_process_tests()
+    {
+        var name = typeof(ClientTests).FullName!;
+        Filters.ShouldContain($"{name}.{nameof(ClientTests.The_client_gets_through_all_of_its_steps)}");
+        Filters.ShouldNotContain($"{name}.{nameof(ClientTests.Every_client_has_steps_and_every_step_a_client)}");
+    }
+}

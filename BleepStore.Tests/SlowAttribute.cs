@@ -1,0 +1,13 @@
+using Xunit.v3;
+
+namespace BleepStore.Tests;
+
+/// <summary>Excludes a long-running in-process test from <c>--quick</c>. Tests that start a process are excluded automatically.</summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class SlowAttribute : Attribute, ITraitAttribute
+{
+    public const string Name = "Category";
+    public const string Value = "Slow";
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new(Name, Value)];
+}
