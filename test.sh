@@ -1,21 +1,43 @@
 #!/usr/bin/env bash
-# Builds BleepStore and runs all of its tests, with the real clients and servers they need.
-#   ./test.sh                              everything
-#   ./test.sh -class '*.ClientTests'       arguments go to the test program (-? lists them)
-#   BLEEPSTORE_TEST_CLIENTS=curl ./test.sh -class '*.ClientTests'      one of the real clients
-#   CI=true ./test.sh                      a test that would be skipped fails
-#   BLEEPSTORE_LONG=1 ./test.sh            the long forms of the tests that have one
-# CONFIGURATION (Release) chooses the build; BLEEPSTORE_TEST_INSTALL=no installs nothing.
+# Builds BleepStore and runs its tests. See CONTRIBUTING.md for more options.
+#   ./test.sh                           Install the required clients and servers, then run all tests.
+#   ./test.sh --quick                   Run the unit and in-process tests. Installs nothing.
+#   ./test.sh -class '*.ClientTests'    Pass arguments to the xunit runner (-? lists them).
+# Environment variables:
+#   CI=true                             Fail tests that would be skipped.
+#   CONFIGURATION=Debug                 Build faster, without analyzers. The default is Release.
+#   BLEEPSTORE_TEST_INSTALL=no          Install nothing.
+#   BLEEPSTORE_TEST_RESULTS=FILE        Save the results as xunit XML.
 set -uo pipefail
+
+if [[ ${1:-} == --help || ${1:-} == -h ]]; then
+    sed -n '2,/^set /s/^# //p' "${BASH_SOURCE[0]}"
+    exit 0
+fi
+
+if [[ -n ${BLEEPSTORE_TEST_RESULTS:-} ]]; then
+    results=$BLEEPSTORE_TEST_RESULTS
+    [[ $results == /* ]] || results=$PWD/$results
+    # Truncate the file so that a crashed run cannot report the previous run's totals.
+    mkdir -p "$(dirname "$results")" && : > "$results" || exit 1
+else
+    results=$(mktemp)
+    trap 'rm -f "$results"' EXIT
+fi
+
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 configuration=${CONFIGURATION:-Release}
+mc_version=2025.08.13.08.35.41
+mc_prefix=$PWD/BleepStore.Tests/bin/tools/mc-$mc_version
+export PATH=$mc_prefix/bin:$PATH
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
-# To measure programs of tests for faster code takes a fifth of the time and never pays.
-export DOTNET_TieredPGO=0
+# The tests run many short-lived processes on few cores. Profile-guided optimization, spinning idle threads
+# and W^X remapping of compiled code only add CPU time there.
+export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0
 
-# What the tests need: a command that succeeds where it is there, and the Debian packages that bring it.
+# Each entry is a command that detects a dependency, and the Debian package that provides it.
 requirements=(
     "test -x /usr/bin/aws|awscli"
     "command -v s3cmd|s3cmd"
@@ -27,7 +49,7 @@ requirements=(
     "command -v s3fs|s3fs"
     "command -v node|nodejs"
     "command -v npm|npm"
-    "command -v chromium|chromium"
+    "command -v chromium-headless-shell|chromium-headless-shell"
     "command -v redis-server|redis-server"
     "test -x /usr/lib/rabbitmq/bin/rabbitmq-server|rabbitmq-server"
     "test -x /usr/sbin/nats-server|nats-server"
@@ -54,35 +76,43 @@ install_packages() {
     mapfile -t packages < <(missing_packages)
     [[ ${#packages[@]} == 0 ]] && return
     if [[ $(id -u) != 0 ]] && ! sudo -n true 2> /dev/null; then
-        echo "Not root and no sudo without a password. Install what is missing with: apt-get install ${packages[*]}"
+        echo "Cannot install packages without root or passwordless sudo. Run: apt-get install ${packages[*]}"
         return
     fi
     echo "Installing ${packages[*]}"
-    # Servers would start with their packages and with every boot. The tests start their own; systemctl unmask gives these back.
+    # The tests start their own servers, so keep these from running as services. Undo this with systemctl unmask.
     for package in "${packages[@]}"; do
         [[ $package == *-server || $package == postgresql ]] && as_root systemctl mask "$package" > /dev/null 2>&1
         [[ $package == etcd-server ]] && as_root systemctl mask etcd > /dev/null 2>&1
         [[ $package == rabbitmq-server ]] && as_root systemctl mask epmd.service epmd.socket > /dev/null 2>&1
     done
-    # Without a network the package lists may still serve, so a failed update is not the end.
-    as_root apt-get -qq update > /dev/null 2>&1 || echo "apt-get update failed; trying with the lists that are here."
+    as_root apt-get -qq update > /dev/null 2>&1 || echo "apt-get update failed. Using the cached package lists."
     as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "${packages[@]}" > /dev/null 2>&1 \
         || for package in "${packages[@]}"; do
             as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "$package" > /dev/null 2>&1
         done
     mapfile -t left < <(missing_packages)
-    [[ ${#left[@]} == 0 ]] || echo "Could not be installed: ${left[*]}"
+    [[ ${#left[@]} == 0 ]] || echo "Failed to install: ${left[*]}"
 }
 
-# install_npm_packages PROJECT WHAT
+# install_npm_packages DIRECTORY DESCRIPTION
 install_npm_packages() {
-    # npm writes this file last; it is newer than the lock file where the packages are those of the lock file.
+    # npm writes this file last, so the installation is current if the file is newer than the lock file.
     [[ $1/node_modules/.package-lock.json -nt $1/package-lock.json ]] && return
-    command -v npm > /dev/null || { echo "No npm: $2 not installed."; return; }
-    npm ci --prefix "$1" --ignore-scripts --loglevel=error > /dev/null || echo "npm ci failed: $2 not installed."
+    command -v npm > /dev/null || { echo "Cannot install $2: npm was not found."; return; }
+    npm ci --prefix "$1" --ignore-scripts --loglevel=error > /dev/null || echo "Failed to install $2. Run: npm ci --prefix $1"
 }
 
-# finish PASSED FAILED SKIPPED: the last line, and the exit code.
+# Debian's mc package is Midnight Commander, so the MinIO client comes from conda-forge.
+install_mc() {
+    [[ -x $mc_prefix/bin/mc ]] && return
+    command -v micromamba > /dev/null || { echo "micromamba was not found. The MinIO client tests run only if mc is on PATH."; return; }
+    echo "Installing the MinIO client"
+    micromamba create --yes --quiet --prefix "$mc_prefix" --override-channels --channel conda-forge "minio-client=$mc_version" > /dev/null \
+        || echo "Failed to install the MinIO client."
+}
+
+# finish PASSED FAILED SKIPPED: prints the summary and exits.
 finish() {
     echo "$1 passed, $2 failed, $3 skipped"
     [[ $2 == 0 && ${exit_code:-0} == 0 ]] || exit 1
@@ -90,15 +120,16 @@ finish() {
 }
 
 if [[ $# == 0 ]]; then
-    echo "All tests of BleepStore: units, contracts, crashes, attacks, and real S3 clients. On two cores that takes 15 to 20 minutes, after the build."
-    echo "Part of them: ./test.sh -namespace '*.Auth' or ./test.sh -class '*.ClientTests'"
+    echo "Running all tests. On two cores, this takes up to 15 minutes after the build."
+    echo "For a shorter run, use ./test.sh --quick."
 fi
 
-if [[ ${BLEEPSTORE_TEST_INSTALL:-yes} != no ]]; then
-    echo "Looking for the clients and packages that the tests use"
+if [[ ${BLEEPSTORE_TEST_INSTALL:-yes} != no && " $* " != *" --quick "* ]]; then
+    echo "Checking test dependencies"
     install_packages
-    install_npm_packages BleepStore.Tests/Clients/js "the JavaScript clients are"
-    install_npm_packages BleepStore.Emulators/node "what imitates Azure and Firestore is"
+    install_npm_packages BleepStore.Tests/Clients/js "the JavaScript clients"
+    install_npm_packages BleepStore.Emulators/node "the Azure and Firestore emulators"
+    install_mc
 fi
 
 echo "Building ($configuration)"
@@ -109,40 +140,38 @@ if ! build=$(dotnet build BleepStore.sln -c "$configuration" -v quiet --nologo "
     finish 0 1 0
 fi
 
-# Tests start some hundred servers: one that is compiled already takes half of the time of each.
+# A full run starts hundreds of servers. ReadyToRun compilation halves their startup time.
 if [[ $# == 0 && -z ${BLEEPSTORE_TEST_SERVER:-} && $(uname -s) == Linux ]]; then
     architecture=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
     server=$PWD/BleepStore.Api/bin/$configuration/compiled
     if dotnet publish BleepStore.Api -c "$configuration" -r "linux-$architecture" --self-contained false -p:PublishReadyToRun=true -p:RunAnalyzers=false -o "$server" -v quiet --nologo > /dev/null 2>&1; then
         export BLEEPSTORE_TEST_SERVER=$server/bleepstore
     fi
-    # That restored packages for one platform; projects that the tests build refer to them for all.
+    # Publishing restored packages for a single runtime. The packaging tests need the portable restore.
     dotnet restore BleepStore.sln -v quiet > /dev/null 2>&1
 fi
 
-results=$(mktemp)
-trap 'rm -f "$results"' EXIT
 arguments=(-noLogo -xml "$results")
 [[ -t 1 ]] || arguments+=(-noColor)
 [[ " $* " == *" -reporter "* ]] || arguments+=(-reporter areas)
 [[ ${CI:-} == true ]] && arguments+=(-failSkips)
-# Many tests wait for a process.
-[[ " $* " == *" -maxThreads "* ]] || arguments+=(-maxThreads 1.5x)
-# A test that never ends must not take the verdict on all others with it.
+# Many tests wait for a process, so use more threads than cores.
+[[ " $* " == *" -maxThreads "* ]] || arguments+=(-maxThreads 2x)
+# In CI, report a hang before the job itself times out.
 limit=()
 [[ ${CI:-} == true ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 50m)
 echo "Testing${*:+ ($*)}"
 "${limit[@]}" "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" "${arguments[@]}" "$@"
 exit_code=$?
-[[ $exit_code == 137 ]] && echo "The tests were ended: they took too long, or too much memory."
+[[ $exit_code == 137 ]] && echo "The test runner was killed because it timed out or ran out of memory."
 
-# The totals of xunit; an error outside of a test, for example in a fixture, is a failure.
+# Reads a total from the results. Errors outside a test, such as in a fixture, count as failures.
 total() {
     local value
     value=$(grep -o "<assembly [^>]*" "$results" | grep -o " $1=\"[0-9]*\"" | head -n 1 | tr -dc 0-9)
     echo "${value:-0}"
 }
 failed=$(($(total failed) + $(total errors)))
-# A test program that died wrote no totals, and a filter that matches nothing proves nothing.
+# Also fail if the runner crashed or the filter matched no tests.
 [[ $failed == 0 && ($exit_code != 0 || $(total total) == 0) ]] && failed=1
 finish "$(total passed)" "$failed" "$(total skipped)"
