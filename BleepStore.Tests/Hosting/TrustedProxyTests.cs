@@ -113,7 +113,7 @@ public sealed class TrustedProxyTests
             .WithBody($"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>");
         (await SendAsync(server, complete)).Element("Location").ShouldStartWith(location);
         await server.Log.WaitForAsync(trusted[0] == '1' && overTls == 200 ? "remote=192.0.2.7 " : "remote=127.0.0.1 ");
-        server.Log.Lines.Count(line => line.Contains("name it in server.trusted_proxies", StringComparison.Ordinal)).ShouldBe(overTls == 200 ? 0 : 1);
+        server.Log.Lines.Count(line => line.Contains("add it to server.trusted_proxies", StringComparison.Ordinal)).ShouldBe(overTls == 200 ? 0 : 1);
     }
 
     [Theory]
