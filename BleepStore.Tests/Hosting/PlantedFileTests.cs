@@ -76,7 +76,7 @@ public sealed class PlantedFileTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(Data, "lock"), Precious, Token);
         await File.WriteAllTextAsync(Path.Combine(Data, "reserve.new"), Precious, Token);
         (await StartAndUseAsync()).ShouldBeTrue();
-        Directory.EnumerateFiles(Path.Combine(Data, "objects", ".tmp")).ShouldBeEmpty();
+        Directory.EnumerateFiles(Path.Combine(Data, "objects", ".tmp"), "0*").Count().ShouldBe(200, "files that BleepStore did not write are kept");
     }
 
     /// <summary>Starts over the directory and stores something of each size; false where the start is refused.</summary>

@@ -116,7 +116,7 @@ public sealed class LiveCheckTests : IDisposable
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Token);
         var writes = new StrongBox<int>();
         var writers = Enumerable.Range(0, 3).Select(writer => Task.Run(() => WorkAsync(server, writer, writes, end.Token), Token)).ToArray();
-        for (var round = 0; round < 12 || Volatile.Read(ref writes.Value) < 300; round++)
+        for (var round = 0; (round < 12 || Volatile.Read(ref writes.Value) < 300) && !writers.Any(writer => writer.IsFaulted); round++)
         {
             foreach (var check in new[] { "fsck", "scrub" })
             {
@@ -146,7 +146,8 @@ public sealed class LiveCheckTests : IDisposable
                 case 0:
                     await CheckBed.PutPartsAsync(server.Client, key, 1, listed: [1]);
                     break;
-                case 1:
+                case 1 when count <= 300:
+                    // Unlimited open uploads would make each check slower than the last, without bound on a slow host.
                     await CheckBed.PutPartsAsync(server.Client, key, 1);
                     break;
                 case 2 or 3 or 4:
