@@ -13,7 +13,7 @@ internal sealed class PutBucketNotificationConfiguration(BucketConfigurations co
     public static S3OperationDefinition Definition { get; } = new("PutBucketNotificationConfiguration", "PUT", S3Resource.Bucket)
     {
         Summary = "Sets who is told of events.",
-        Limitation = "destinations are the queue.targets of the server",
+        Limitation = "destinations must be listed in queue.targets",
         Query = ["notification"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-skip-destination-validation", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("NotificationConfiguration"),
