@@ -39,32 +39,28 @@ public sealed class WriteQueueTests
     }
 
     [Fact]
-    public async Task Of_two_accepted_objects_that_may_not_replace_another_the_first_stays()
+    public async Task Concurrent_conditional_writes_have_one_winner_in_async_mode()
     {
         await using var host = await StartAsync(WriteMode.Async);
-        using var client = host.Client();
-        await client.PutBucketAsync(Bucket, Token);
-        var tasks = TasksOf(client);
-        for (var length = 100_000; length < 100_010; length++)
+        var bucket = await TestBucket.CreateAsync(host);
+
+        var responses = await Task.WhenAll(Enumerable.Range(0, 8).Select(client => bucket.PutAsync("lock", $"{client}", ("If-None-Match", "*"))));
+
+        responses.Select(response => response.Status).Order().ShouldBe([200, 412, 412, 412, 412, 412, 412, 412]);
+        (await bucket.GetAsync("lock")).Text.ShouldBe($"{Array.FindIndex(responses, response => response.Status == 200)}");
+    }
+
+    [Fact]
+    public async Task A_condition_sees_the_queued_write_before_it()
+    {
+        await using var host = await StartAsync(WriteMode.Async);
+        var bucket = await TestBucket.CreateAsync(host);
+        for (var round = 0; round < 20; round++)
         {
-            try
-            {
-                await PutAsync(client, "a", length, ifNoneMatch: "*");
-            }
-            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.PreconditionFailed)
-            {
-                // Seen before it was accepted.
-            }
+            var queued = await bucket.PutAsync("key", $"{round}");
+            queued.Status.ShouldBe(202);
+            (await bucket.PutAsync("key", "next", ("If-Match", queued.Header("ETag")!))).Status.ShouldBe(200);
         }
-
-        await Queue(host).SettleAsync(Token);
-        var outcomes = new List<WriteStatus>();
-        foreach (var task in tasks)
-            outcomes.Add((await Queue(host).FindAsync(task, Token))!.Status);
-
-        outcomes[0].ShouldBe(WriteStatus.Done);
-        outcomes.Skip(1).ShouldAllBe(status => status == WriteStatus.PreconditionFailed);
-        (await client.GetObjectMetadataAsync(Bucket, "a", Token)).ContentLength.ShouldBe(100_000);
     }
 
     [Theory]

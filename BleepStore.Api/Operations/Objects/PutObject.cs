@@ -57,6 +57,12 @@ internal sealed class PutObject(
         };
         var encryption = await encryptions.ForWriteAsync(request, cancellationToken);
         using var body = request.OpenBody(requirements with { IntegrityMustBeSent = LockHeaders.AreSent(request) });
+        if (condition != Commands.WriteCondition.None)
+        {
+            // The condition may refer to a write that was acknowledged but is still queued.
+            await writes.SettleAsync(cancellationToken);
+        }
+
         if (await RetryIdentities.RefusalAsync(metadata, request, condition, time, cancellationToken) is { } refusal)
         {
             return refusal;

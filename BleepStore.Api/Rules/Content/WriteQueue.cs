@@ -70,7 +70,9 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         }
 
         await TakeAsync(accepted);
-        return mayFollow && settings.Mode == WriteMode.Async
+
+        // Clients treat 202 as success, so a conditional write must be decided before the response.
+        return mayFollow && settings.Mode == WriteMode.Async && write.Condition == WriteCondition.None
             ? (new WriteOutcome(WriteStatus.Waiting), Convert.ToHexStringLower(accepted.Id))
             : (await accepted.Ended.Task.WaitAsync(cancellationToken), null);
     }
