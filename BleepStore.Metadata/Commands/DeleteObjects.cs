@@ -78,7 +78,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     /// <inheritdoc/>
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Divide(int rows)
-        => Retry is not null ? null : CommandParts.Of<ObjectToDelete, ImmutableArray<WriteOutcome>>(Keys, rows / 6, keys => this with { Keys = keys }, CommandParts.Concat);
+        => Retry is not null ? null : CommandParts.Of<ObjectToDelete, ImmutableArray<WriteOutcome>>(Keys, rows / 6, Event, (keys, intent) => this with { Keys = keys, Event = intent }, CommandParts.Concat);
 
     /// <inheritdoc/>
     public override ImmutableArray<WriteOutcome> Apply(IMetadataTransaction transaction)

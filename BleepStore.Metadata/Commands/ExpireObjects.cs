@@ -69,7 +69,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     /// <inheritdoc/>
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Divide(int rows)
-        => CommandParts.Of<Expiration, ImmutableArray<WriteOutcome>>(Expirations, rows / 6, part => this with { Expirations = part }, CommandParts.Concat);
+        => CommandParts.Of<Expiration, ImmutableArray<WriteOutcome>>(Expirations, rows / 6, Event, (part, intent) => this with { Expirations = part, Event = intent }, CommandParts.Concat);
 
     /// <inheritdoc/>
     public override ImmutableArray<WriteOutcome> Apply(IMetadataTransaction transaction)

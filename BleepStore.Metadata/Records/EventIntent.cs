@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 
 namespace BleepStore.Metadata.Records;
 
@@ -42,8 +43,11 @@ public sealed record EventIntent(
 public sealed record EventRule(string Target, ImmutableArray<string> Names, string Prefix = "", string Suffix = "")
 {
     /// <summary>True when the target is told of that event.</summary>
+    /// <remarks>A filter matches literally or URL-decoded: AWS requires encoded filters, while other servers take values such as <c>c++/</c> as they are.</remarks>
     public bool Matches(string name, string key)
-        => key.StartsWith(Prefix, StringComparison.Ordinal) && key.EndsWith(Suffix, StringComparison.Ordinal) && Names.Any(mask => Covers(mask, name));
+        => (key.StartsWith(Prefix, StringComparison.Ordinal) || key.StartsWith(WebUtility.UrlDecode(Prefix), StringComparison.Ordinal))
+            && (key.EndsWith(Suffix, StringComparison.Ordinal) || key.EndsWith(WebUtility.UrlDecode(Suffix), StringComparison.Ordinal))
+            && Names.Any(mask => Covers(mask, name));
 
     /// <summary>True when a name or mask is of that event.</summary>
     public static bool Covers(string mask, string name)

@@ -33,6 +33,23 @@ public sealed class NotificationTests : IAsyncLifetime
         return _host.DisposeAsync();
     }
 
+    [Theory]
+    [InlineData("day%3D1/", ".jpg", "day=1/a.jpg")]
+    [InlineData("my+files/", "%281%29.jpg", "my files/a(1).jpg")]
+    [InlineData("c++/", "%C3%A9", "c++/café")]
+    [InlineData("c%2B%2B/", "100%", "c++/100%")]
+    [InlineData("a%20b/", ".jpg", "a%20b/a.jpg")]
+    public async Task A_filter_matches_literally_or_URL_decoded(string prefix, string suffix, string key)
+    {
+        await ConfigureAsync("s3:ObjectCreated:*", prefix, suffix);
+        await _bucket.PutAsync("other/" + key, "no");
+        await _bucket.PutAsync(key, "text");
+
+        var (_, created) = await TakeAsync();
+
+        System.Net.WebUtility.UrlDecode(created.GetProperty("Records")[0].GetProperty("s3").GetProperty("object").GetProperty("key").GetString()).ShouldBe(key);
+    }
+
     [Fact]
     public async Task A_new_configuration_is_tried_and_then_told_of_what_it_asks_for()
     {
