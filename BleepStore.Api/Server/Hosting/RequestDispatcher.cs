@@ -13,6 +13,14 @@ internal sealed class RequestDispatcher(
 {
     public async Task InvokeAsync(HttpContext context)
     {
+        // Once a connection is aborted or half-closed, Kestrel stops draining unread bodies but keeps parsing its buffer.
+        // This "request" may therefore be the body of the previous one, and no response could be sent anyway.
+        if (context.RequestAborted.IsCancellationRequested && !HttpProtocol.IsHttp2(context.Request.Protocol))
+        {
+            context.Abort();
+            return;
+        }
+
         context.Response.Headers.Server = "BleepStore";
         var listener = context.Features.GetRequiredFeature<ListenerFeature>();
         listener.IsServing = true;
