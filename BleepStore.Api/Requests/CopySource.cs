@@ -41,7 +41,7 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
             throw new S3Exception(S3Errors.Argument(Header, text, "Invalid copy source encoding"), e);
         }
 
-        path = path.StartsWith('/') ? path[1..] : path;
+        path = path.StartsWith('/') ? path[1..] : WithoutEndpoint(path, request);
         var slash = path.IndexOf('/', StringComparison.Ordinal);
         var bucket = slash < 0 ? path : path[..slash];
         if (!BucketName.CouldExist(bucket))
@@ -73,4 +73,11 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
 
     // Header values were decoded as UTF-8; raw non-ASCII text in them means its own bytes.
     private static string ToLatin1(string text) => Ascii.IsValid(text) ? text : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+
+    // A URL of any other host is left as it is, and is then rejected as an invalid bucket name.
+    private static string WithoutEndpoint(string source, IncomingRequest request)
+        => source.Split('/', 4) is ["http:" or "https:", "", var host, var path]
+            && request.Host.Equals(request.IsVirtualHostStyle ? $"{request.Bucket}.{host}" : host, StringComparison.OrdinalIgnoreCase)
+                ? path
+                : source;
 }

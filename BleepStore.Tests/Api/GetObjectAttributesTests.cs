@@ -85,6 +85,7 @@ public abstract class GetObjectAttributesTests(ApiHost fixture)
         second.Elements("PartNumber").ShouldBe(["3"]);
         second.Element("PartNumberMarker").ShouldBe("2");
         second.Element("IsTruncated").ShouldBe("false");
+        (await AskAsync(bucket, "key", "ObjectParts", ("x-amz-part-number-marker", "9"))).Element("NextPartNumberMarker").ShouldBe("0");
         (await AskAsync(bucket, "key", "ObjectParts", ("x-amz-part-number-marker", "3"))).Elements("PartNumber").ShouldBeEmpty();
     }
 

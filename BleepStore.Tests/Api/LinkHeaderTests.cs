@@ -66,7 +66,7 @@ public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<Memor
         TestBucket.Signer().Presign(link, Now);
         var answer = await bucket.SendAsItIsAsync(link.With("x-amz-content-sha256", payload).With("x-amz-decoded-content-length", "0"));
         answer.Status.ShouldBe(403);
-        answer.Element("HeadersNotSigned").ShouldBe("x-amz-content-sha256, x-amz-decoded-content-length");
+        answer.Element("HeadersNotSigned").ShouldBe("x-amz-decoded-content-length");
     }
 
     [Fact]

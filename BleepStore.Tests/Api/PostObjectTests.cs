@@ -230,6 +230,8 @@ public abstract class PostObjectTests(ApiHost fixture)
         (await CodeAsync("Content-Type", "a\u0001b")).ShouldBe("InvalidArgument");
         (await CodeAsync("x-amz-checksum-crc32", "x")).ShouldBe("InvalidRequest");
         (await bucket.HeadAsync("k")).Status.ShouldBe(404);
+        (await CodeAsync("tagging", "<Other><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Other>")).ShouldBeNull();
+        (await bucket.SendAsync("GET", "k", "tagging", null)).Elements("Tag").ShouldBeEmpty();
     }
 
     internal const string SignatureFields =

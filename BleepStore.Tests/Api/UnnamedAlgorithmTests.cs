@@ -46,15 +46,14 @@ public sealed class UnnamedAlgorithmTests(MemoryApiHost fixture) : IClassFixture
     [Theory]
     [InlineData("CRC32")]
     [InlineData("CRC64NVME")]
-    public async Task A_list_may_not_say_a_checksum(string name)
+    public async Task A_part_list_may_repeat_a_correct_checksum(string name)
     {
         var algorithm = ChecksumAlgorithms.ParseName(name);
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");
         await bucket.PutPartAsync("key", id, 1, s_last, ("x-amz-checksum-crc32", TestBucket.Checksum(ChecksumAlgorithm.Crc32, s_last)));
         (await bucket.CompleteAsync("key", id, List(s_first))).ErrorCode.ShouldBe("InvalidPart");
-        (await bucket.CompleteAsync("key", id, List(s_last))).ErrorCode.ShouldBe("InvalidPart");
-        (await bucket.CompleteAsync("key", id, TestBucket.PartList((1, TestBucket.Md5(s_last))))).Status.ShouldBe(200);
+        (await bucket.CompleteAsync("key", id, List(s_last))).Status.ShouldBe(200);
 
         string List(byte[] bytes) => string.Create(
             CultureInfo.InvariantCulture,

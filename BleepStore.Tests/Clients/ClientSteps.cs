@@ -351,6 +351,7 @@ internal static class ClientSteps
             signed -X DELETE "$ENDPOINT/$BUCKET"
             refused NoSuchBucket signed "$ENDPOINT/$BUCKET"
             """),
+        .. McSteps.All,
     ];
 
     private static ClientStep[] Boto3Steps(string client) =>

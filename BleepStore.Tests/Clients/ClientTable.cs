@@ -21,6 +21,7 @@ internal static class ClientTable
                 "access_key_id = $AWS_ACCESS_KEY_ID" "secret_access_key = $AWS_SECRET_ACCESS_KEY" > "$HOME/rclone.conf"
             rc() { rclone --config "$HOME/rclone.conf" --retries 1 --low-level-retries 1 --s3-upload-cutoff 5Mi --s3-chunk-size 5Mi "$@"; }
             """),
+        McSteps.Client,
         new("restic", "restic version", "restic", """
             export RESTIC_REPOSITORY="s3:$ENDPOINT/$BUCKET/repository" RESTIC_PASSWORD=correct-horse RESTIC_CACHE_DIR="$HOME/cache"
             """),

@@ -47,6 +47,12 @@ internal static class SignedHeaderList
 
         if (missing is not null)
         {
+            // S3 omits the payload header from this list. Keep it if nothing else would explain the error.
+            if (isPresigned && missing.Count > 1)
+            {
+                missing.Remove(PayloadDeclaration.HeaderName);
+            }
+
             throw NotSigned(missing);
         }
     }

@@ -162,9 +162,9 @@ internal sealed partial class VerifiedRequest
         private async ValueTask<VerifiedRequest> VerifyV2Async(
             IncomingRequest request, SignatureV2Claim claim, string? token, CancellationToken cancellationToken)
         {
-            var payload = PayloadDeclaration.OfOther(request, claim.IsPresigned);
             var credential = await GetActiveAsync(request, claim.AccessKey, token, cancellationToken);
             SignatureV2.Check(request, claim, credential.Secret);
+            var payload = PayloadDeclaration.OfOther(request, claim.IsPresigned);
 
             // What is wrong with such a header is told first, as where S3 still knows it: only a good one is told that it is not taken any more.
             if (!claim.IsPresigned && options.SignatureV2 != SignatureV2Mode.All)

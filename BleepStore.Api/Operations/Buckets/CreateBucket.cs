@@ -141,7 +141,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         null => null,
         var name => OwnershipControls.Named(name) is { } ownership
             ? new OwnershipControls(ownership)
-            : throw new S3Exception(S3Errors.Argument(OwnershipHeader, name, $"Invalid {OwnershipHeader} header: {name}")),
+            : throw new S3Exception(S3Errors.Argument(OwnershipHeader, $"Invalid {OwnershipHeader} header: {name}")),
     };
 
     // Location and Bucket describe directory buckets, which are not there.

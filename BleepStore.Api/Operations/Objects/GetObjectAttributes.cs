@@ -94,7 +94,7 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
         writer.Start("ObjectParts");
         writer.Element("PartsCount", record.PartCount);
         writer.Element("PartNumberMarker", marker);
-        writer.Element("NextPartNumberMarker", shown.IsEmpty ? marker : shown[^1].PartNumber);
+        writer.Element("NextPartNumberMarker", !shown.IsEmpty ? shown[^1].PartNumber : isTruncated ? marker : 0);
         writer.Element("MaxParts", limit);
         writer.Element("IsTruncated", isTruncated);
         foreach (var part in shown)

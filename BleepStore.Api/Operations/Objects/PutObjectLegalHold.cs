@@ -25,6 +25,11 @@ internal sealed class PutObjectLegalHold(IMetadataStore metadata, TimeProvider t
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         var document = await request.ReadDocumentAsync(cancellationToken, integrityMustBeSent: true);
+        if (document.IsEmpty)
+        {
+            return S3Errors.MalformedXML;
+        }
+
         if (LockedVersion.Refusal(request) is { } refusal)
         {
             return refusal;

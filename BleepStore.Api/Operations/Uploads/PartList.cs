@@ -95,13 +95,12 @@ internal sealed class PartList
     /// <exception cref="S3Exception">InvalidPart or EntityTooSmall.</exception>
     public ImmutableArray<PartRecord> Match(UploadRecord upload, IReadOnlyDictionary<int, PartRecord> uploaded)
     {
-        // Parts of an upload that names no algorithm have no checksum that a list could know.
-        var hasChecksums = upload.ChecksumAlgorithm != 0;
+        // UploadPart returns a checksum even if the upload has no algorithm, and clients such as mc echo it.
         var matched = ImmutableArray.CreateBuilder<PartRecord>(Parts.Length);
         foreach (var listed in Parts)
         {
             if (!uploaded.TryGetValue(listed.Number, out var part) || part.ETag != listed.ETag
-                || !listed.Checksums.All(sent => hasChecksums && IsSent(part.Checksum, sent)))
+                || !listed.Checksums.All(sent => IsSent(part.Checksum, sent) || IsSent(part.WholeChecksum, sent)))
             {
                 throw new S3Exception(S3Errors.InvalidPart
                     .With("UploadId", upload.UploadId)

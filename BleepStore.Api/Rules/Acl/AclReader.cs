@@ -99,7 +99,7 @@ internal sealed class AclReader(IMetadataStore metadata)
         => (grantee.Type, grantee.ChildText("ID"), grantee.ChildText("URI"), grantee.ChildText("EmailAddress")) switch
         {
             ("CanonicalUser", { } id, null, null) => (GranteeKind.CanonicalUser, await FindAccountAsync(id, "CanonicalUser/ID", cancellationToken)),
-            ("Group", null, { } uri, null) => (GranteeKind.Group, CheckGroup(uri)),
+            ("Group", null, { } uri, null) => (GranteeKind.Group, CheckGroup(uri, "Group/URI")),
             ("AmazonCustomerByEmail", null, null, { } email) => (GranteeKind.CanonicalUser, await FindByEmailAsync(email, cancellationToken)),
             _ => throw new S3Exception(S3Errors.MalformedACLError),
         };
@@ -120,7 +120,7 @@ internal sealed class AclReader(IMetadataStore metadata)
             var (kind, grantee) = (equals < 0 ? "" : item[..equals].Trim()) switch
             {
                 "id" => (GranteeKind.CanonicalUser, await FindAccountAsync(name, "id", cancellationToken)),
-                "uri" => (GranteeKind.Group, CheckGroup(name)),
+                "uri" => (GranteeKind.Group, CheckGroup(name, "uri")),
                 "emailAddress" or "emailaddress" => (GranteeKind.CanonicalUser, await FindByEmailAsync(name, cancellationToken)),
                 _ => throw new S3Exception(S3Errors.Argument(header, value, "Argument format not recognized")),
             };
@@ -128,10 +128,10 @@ internal sealed class AclReader(IMetadataStore metadata)
         }
     }
 
-    private static string CheckGroup(string uri)
+    private static string CheckGroup(string uri, string argument)
         => uri is AclRules.AllUsers or AclRules.AuthenticatedUsers or AclRules.LogDelivery
             ? uri
-            : throw new S3Exception(S3Errors.Argument("uri", uri, "Invalid group uri"));
+            : throw new S3Exception(S3Errors.Argument(argument, uri, "Invalid group uri"));
 
     private async ValueTask<string> FindAccountAsync(string id, string argument, CancellationToken cancellationToken)
         => (await metadata.FindAccountAsync(id, cancellationToken))?.Id ?? throw new S3Exception(S3Errors.Argument(argument, id, "Invalid id"));

@@ -99,17 +99,29 @@ internal static class EncryptionHeaders
         => Parse(field(SourceCustomerAlgorithm), field(SourceCustomerKey), field(SourceCustomerKeyMd5), isSecure);
 
     /// <summary>Refuses headers that only a write of an object may have: the encryption of what is there cannot be chosen.</summary>
+    /// <param name="mayRepeat">Encryption settings that the headers may repeat, as mc does when it completes an upload.</param>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
-    public static void RefuseOnOthers(Func<string, string?> field)
+    public static void RefuseOnOthers(Func<string, string?> field, EncryptionRecord? mayRepeat = null)
     {
         foreach (var name in (ReadOnlySpan<string>)[Algorithm, KmsKeyId, Context, BucketKeyEnabled])
         {
-            if (field(name) is { } value)
+            if (field(name) is { } value && !Repeats(mayRepeat, name, value))
             {
                 throw Refused($"{name} header is not supported for this operation.", name, value);
             }
         }
     }
+
+    private static bool Repeats(EncryptionRecord? encryption, string name, string value) => encryption is not null && (encryption.Mode, name) switch
+    {
+        (EncryptionMode.SseS3, Algorithm) => value == SseS3,
+        (EncryptionMode.SseKms, Algorithm) => value == SseKms,
+        (EncryptionMode.SseKms, KmsKeyId) => value == encryption.KeyId,
+        (EncryptionMode.SseKms, Context) => value == encryption.Context,
+        (EncryptionMode.SseS3, BucketKeyEnabled) => ReadFlag(value) is not null,
+        (EncryptionMode.SseKms, BucketKeyEnabled) => ReadFlag(value) == encryption.BucketKeyEnabled,
+        _ => false,
+    };
 
     private static CustomerKey? Parse(string? algorithm, string? key, string? md5, bool isSecure)
     {
@@ -202,7 +214,8 @@ internal static class EncryptionHeaders
     }
 
     // Never with the value that was sent where that may be a key.
-    private static S3Exception Refused(string message, string name = Algorithm, string value = "null") => new(S3Errors.Argument(name, value, message));
+    private static S3Exception Refused(string message, string name = Algorithm, string? value = null)
+        => new(value is null ? S3Errors.Argument(name, message) : S3Errors.Argument(name, value, message));
 }
 
 /// <summary>How an encryption context is read.</summary>

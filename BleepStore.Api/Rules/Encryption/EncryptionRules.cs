@@ -67,7 +67,7 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
     /// <exception cref="S3Exception">It brings one that is not the upload's, or not the one that is needed.</exception>
     public async ValueTask CheckCompletionAsync(S3Request request, UploadRecord upload, CancellationToken cancellationToken)
     {
-        EncryptionHeaders.RefuseOnOthers(request.Header);
+        EncryptionHeaders.RefuseOnOthers(request.Header, mayRepeat: upload.Encryption);
         if (EncryptionHeaders.ReadCustomerKey(request.Header, IsSecure(request)) is { } customerKey)
         {
             await OpenUploadAsync(upload.Encryption, customerKey, cancellationToken);

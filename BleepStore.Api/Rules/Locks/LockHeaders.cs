@@ -51,7 +51,7 @@ internal static class LockHeaders
         if (mode is null != until is null)
         {
             throw new S3Exception(S3Errors.Argument(
-                mode is null ? Mode : RetainUntil, "", "x-amz-object-lock-retain-until-date and x-amz-object-lock-mode must both be supplied"));
+                mode is null ? Mode : RetainUntil, "x-amz-object-lock-retain-until-date and x-amz-object-lock-mode must both be supplied"));
         }
 
         var locked = new ObjectLock(

@@ -93,5 +93,8 @@ internal static class S3Errors
 
     /// <summary>The 400 that names the argument, as AWS words it.</summary>
     public static S3Error Argument(string name, string? value, string message)
-        => InvalidArgument.Because(message).With("ArgumentName", name).With("ArgumentValue", value ?? "");
+        => Argument(name, message).With("ArgumentValue", value ?? "");
+
+    /// <summary>Creates an InvalidArgument error that has no <c>ArgumentValue</c> element.</summary>
+    public static S3Error Argument(string name, string message) => InvalidArgument.Because(message).With("ArgumentName", name);
 }

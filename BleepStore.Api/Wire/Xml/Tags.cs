@@ -44,7 +44,7 @@ internal static class Tags
     /// <summary>Reads the field <c>tagging</c> of a form: the same document, in which S3 takes no notice of what it does not know.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> FromForm(ReadOnlyMemory<byte> document)
-        => CheckObject([.. (XmlNode.Parse(document, "Tagging").Child("TagSet")?.All("Tag") ?? []).Select(ReadTag)]);
+        => XmlNode.Parse(document) is { Name: "Tagging" } root ? CheckObject([.. (root.Child("TagSet")?.All("Tag") ?? []).Select(ReadTag)]) : [];
 
     /// <summary>Reads a bucket's <c>Tagging</c> document, which may hold more tags than an object's.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>

@@ -29,6 +29,11 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
     /// <summary>Parses a document whose root must be <paramref name="root"/> in S3's namespace or in none.</summary>
     /// <exception cref="S3Exception">MalformedXML, for whatever is wrong with it.</exception>
     public static XmlNode Parse(ReadOnlyMemory<byte> document, string root)
+        => Parse(document) is var node && node.Name == root ? node : throw new S3Exception(S3Errors.MalformedXML);
+
+    /// <summary>Parses a document with any root element.</summary>
+    /// <exception cref="S3Exception">MalformedXML.</exception>
+    public static XmlNode Parse(ReadOnlyMemory<byte> document)
     {
         try
         {
@@ -47,7 +52,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
                 }
             }
 
-            return node.Name == root ? node : throw new S3Exception(S3Errors.MalformedXML);
+            return node;
         }
         catch (Exception e) when (e is XmlException or ArgumentException or InvalidOperationException or NotSupportedException)
         {
