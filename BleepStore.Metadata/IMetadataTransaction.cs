@@ -177,6 +177,9 @@ public interface IMetadataTransaction
     /// <summary>Sets a store property. A null value deletes it.</summary>
     void PutProperty(string name, string? value) => throw new NotSupportedException("This metadata engine does not support store properties.");
 
+    /// <summary>Changes the store id. <see cref="IMetadataStore.StoreId"/> returns the new id after the store is reopened.</summary>
+    internal void SetStoreId(string storeId) => throw new NotSupportedException("This metadata engine cannot change its store id.");
+
     /// <summary>Saves the lifecycle checkpoint, or deletes it if null.</summary>
     void PutLifecyclePlace(LifecyclePlace? place);
 

@@ -23,4 +23,8 @@ public sealed class MetadataUnavailableException(string message, bool outcomeUnk
 }
 
 /// <summary>Thrown when metadata is corrupt, unrecognized or from a newer release. At startup, the server prints the message and exits.</summary>
-public sealed class MetadataFormatException(string message) : Exception(message);
+public sealed class MetadataFormatException(string message) : Exception(message)
+{
+    /// <summary>Whether a read-only open failed only because the database has no store yet.</summary>
+    internal bool IsEmptyDatabase { get; init; }
+}

@@ -4,17 +4,20 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>A row from another store's export.</summary>
+/// <summary>A row from a metadata export.</summary>
 /// <param name="Bucket">The name of the row's bucket, or empty if it has none.</param>
-/// <param name="Row">The row, with the source store's bucket ids.</param>
+/// <param name="Row">The row. Its bucket ids are ignored.</param>
 public readonly record struct ImportedRow(string Bucket, SnapshotRow Row);
 
-/// <summary>Merges rows from another store and returns the number imported.</summary>
+/// <summary>
+/// Adds exported rows and returns how many were written. A bucket must precede its contents, but the versions of a key may arrive in any order.
+/// The command never schedules blobs for deletion, replaces a newer version, or weakens an object lock.
+/// </summary>
 public sealed record ImportRows : MetadataCommand<int>
 {
     public required ImmutableArray<ImportedRow> Rows { get; init; }
 
-    /// <summary>True to overwrite existing rows; false to keep them.</summary>
+    /// <summary>Whether imported rows overwrite existing ones.</summary>
     public bool Replaces { get; init; }
 
     /// <inheritdoc/>
@@ -25,7 +28,7 @@ public sealed record ImportRows : MetadataCommand<int>
 
     /// <inheritdoc/>
     internal override CommandParts<int>? Divide(int rows)
-        => CommandParts.Of<ImportedRow, int>(Rows, rows / 6, part => this with { Rows = part }, counts => counts.Sum());
+        => CommandParts.Of<ImportedRow, int>(Rows, rows / ImportSteps.MaxChangesPerRow, part => this with { Rows = part }, counts => counts.Sum());
 
     /// <inheritdoc/>
     public override int Apply(IMetadataTransaction transaction) => Rows.Count(row => TryImport(transaction, row));
@@ -49,27 +52,17 @@ public sealed record ImportRows : MetadataCommand<int>
             case SnapshotNumbers numbers:
                 transaction.NextOrder(new DateTimeOffset(numbers.LastOrder, TimeSpan.Zero));
                 return true;
-            case BucketRecord bucket: return TryImport(transaction, bucket);
+            case BucketRecord bucket when transaction.FindBucket(bucket.Name) is var existing && (Replaces || existing is null):
+                transaction.PutBucket(ImportSteps.KeepProtection(bucket, existing) with { BucketId = existing?.BucketId ?? transaction.NextBucketId() });
+                return true;
             case ManifestChunk chunk:
                 transaction.PutManifestChunk(chunk);
                 return true;
             case ObjectRecord or UploadRecord or PartRecord or CompletedUploadRecord:
-                return transaction.FindBucket(imported.Bucket) is { } there && TryImport(transaction, imported.Row, there.BucketId);
+                return transaction.FindBucket(imported.Bucket) is { } parent && TryImport(transaction, imported.Row, parent.BucketId);
             default:
                 return false;
         }
-    }
-
-    private bool TryImport(IMetadataTransaction transaction, BucketRecord bucket)
-    {
-        var present = transaction.FindBucket(bucket.Name);
-        if (present is not null && !Replaces)
-        {
-            return false;
-        }
-
-        transaction.PutBucket(bucket with { BucketId = present?.BucketId ?? transaction.NextBucketId() });
-        return true;
     }
 
     private bool TryImport(IMetadataTransaction transaction, SnapshotRow row, long bucketId)
@@ -79,7 +72,8 @@ public sealed record ImportRows : MetadataCommand<int>
             case UploadRecord upload when transaction.FindUpload(bucketId, upload.Key, upload.UploadId) is null:
                 transaction.PutUpload(upload with { BucketId = bucketId });
                 return true;
-            case PartRecord part when transaction.FindPart(part.UploadId, part.PartNumber) is null:
+            case PartRecord part when transaction.FindPart(part.UploadId, part.PartNumber) is var existing && (Replaces || existing is null):
+                transaction.ReleaseSegments(existing?.Segments ?? []);
                 transaction.PutPart(bucketId, row.Key, part);
                 transaction.PutBytes(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
                 return true;
@@ -87,51 +81,27 @@ public sealed record ImportRows : MetadataCommand<int>
                 transaction.PutCompletedUpload(completed with { BucketId = bucketId });
                 return true;
             case ObjectRecord version:
-                return TryImport(transaction, row, bucketId, version);
+                return TryImport(transaction, bucketId, version, row.InlineBody);
             default:
                 return false;
         }
     }
 
-    private bool TryImport(IMetadataTransaction transaction, SnapshotRow row, long bucketId, ObjectRecord version)
+    private bool TryImport(IMetadataTransaction transaction, long bucketId, ObjectRecord version, ReadOnlyMemory<byte> inlineBody)
     {
-        var newest = transaction.FindObject(bucketId, version.Key) ?? transaction.FindNewestVersion(bucketId, version.Key);
-        var isCurrent = row.Kind == SnapshotRowKind.CurrentObject;
-        if (newest is not null && (newest.Order == version.Order || transaction.FindVersion(bucketId, version.Key, version.Order) is not null))
+        if (transaction.FindSameVersion(bucketId, version) is { } existing)
         {
-            return false;
-        }
-
-        // The newest row determines a key's current state, so only older versions can be added without replacing it.
-        if (newest is not null && version.Order > newest.Order)
-        {
-            if (!Replaces || newest.IsDeleteMarker || !isCurrent)
+            var isSameWrite = existing.Order == version.Order;
+            if (!Replaces || existing.Order > version.Order || (!isSameWrite && existing.Lock.ForbidsRemoval(Time, bypassesGovernance: false)))
             {
                 return false;
             }
 
-            transaction.DropBytes(newest);
-            transaction.DeleteObject(bucketId, newest.Key);
-            transaction.AddToCounters(bucketId, -1, -newest.Size);
-            newest = null;
+            version = ImportSteps.KeepProtection(version, existing, Time);
+            transaction.UnlinkVersion(bucketId, existing);
         }
 
-        isCurrent &= newest is null;
-        if (isCurrent)
-        {
-            transaction.PutObject(bucketId, version);
-        }
-        else if (newest is null && !version.IsDeleteMarker)
-        {
-            return false;
-        }
-        else
-        {
-            transaction.PutVersion(bucketId, version);
-        }
-
-        transaction.PutBytes(version.Segments, row.InlineBody, new BlobOwner(BlobId: 0, bucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
-        transaction.AddToCounters(bucketId, isCurrent ? 1 : 0, version.Size);
+        transaction.InsertVersion(bucketId, version, inlineBody);
         return true;
     }
 }

@@ -88,8 +88,15 @@ internal static class VersionSteps
             return false;
         }
 
-        var objects = 0;
         transaction.DropBytes(version);
+        transaction.RemoveFromHistory(bucketId, version, current);
+        return true;
+    }
+
+    /// <summary>Deletes a version's row and promotes the next version if needed. The caller is responsible for its lock and its data.</summary>
+    public static void RemoveFromHistory(this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ObjectRecord? current)
+    {
+        var objects = 0;
         if (current is not null && current.Order == version.Order)
         {
             transaction.DeleteObject(bucketId, version.Key);
@@ -108,7 +115,6 @@ internal static class VersionSteps
         }
 
         transaction.AddToCounters(bucketId, objects, -version.Size);
-        return true;
     }
 
     /// <summary>

@@ -59,8 +59,11 @@ public sealed class MoveTests
         var before = await FillAsync(source);
         var variables = new Dictionary<string, string?> { ["AWS_ACCESS_KEY_ID"] = ServerProcess.AccessKey, ["AWS_SECRET_ACCESS_KEY"] = ServerProcess.SecretKey };
         string[] command = ["import", $"s3://{Bucket}", "--endpoint-url", source.S3Url.ToString(), "--url", target.S3Url.ToString()];
-        await RunAsync(target, variables, command);
         using var client = TwoServers.ClientOf(target);
+        (await RunAsync(target, variables, [.. command, "--dry-run"])).ShouldContain("import: 6 versions would be copied");
+        ((await client.ListBucketsAsync(Token)).Buckets ?? []).ShouldBeEmpty();
+        await RunAsync(target, variables, command);
+        (await RunAsync(target, variables, [.. command, "--dry-run"])).ShouldContain("import: 0 versions would be copied");
         (await DescribeAsync(client, withTimes: true)).ShouldBe(before);
 
         // What is there is not copied again.

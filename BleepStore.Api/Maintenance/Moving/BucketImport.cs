@@ -8,7 +8,7 @@ using BleepStore.Api.Rules.Content;
 
 namespace BleepStore.Api.Maintenance.Moving;
 
-/// <summary>How far a copy of a bucket has come.</summary>
+/// <summary>The progress of a bucket import.</summary>
 internal sealed class ImportProgress
 {
     private long _copied;
@@ -18,12 +18,12 @@ internal sealed class ImportProgress
     /// <summary>Versions and delete markers that were copied.</summary>
     public long Copied => Interlocked.Read(ref _copied);
 
-    /// <summary>Those that were there from an earlier run.</summary>
+    /// <summary>Versions and delete markers that an earlier run already copied.</summary>
     public long Present => Interlocked.Read(ref _present);
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
-    /// <summary>What could not be copied, and why.</summary>
+    /// <summary>One message for each key or bucket setting that failed to copy.</summary>
     public ConcurrentQueue<string> Faults { get; } = new();
 
     public void AddCopied(long bytes)
@@ -36,8 +36,8 @@ internal sealed class ImportProgress
 }
 
 /// <summary>
-/// Copies a bucket of any S3 server, with all versions in their order, metadata, tags, locks and times. Each object is held against the ETag that it had; what is
-/// there from an interrupted run is passed over. Objects made of parts get the same parts, so that their ETags stay, too.
+/// Copies a bucket from an S3 server, preserving version order, metadata, tags, locks and timestamps. Each copy is verified against its source ETag,
+/// and versions that already exist are skipped. Multipart objects keep their part boundaries, so their ETags do not change.
 /// </summary>
 internal sealed class BucketImport
 {
@@ -50,13 +50,14 @@ internal sealed class BucketImport
     private readonly string _to;
     private readonly ImportProgress _progress;
     private readonly ConcurrentDictionary<AmazonWebServiceRequest, DateTime> _times = new();
+    private bool _targetExists = true;
 
-    /// <summary>Copies nothing yet.</summary>
-    /// <param name="source">Where the bucket is.</param>
-    /// <param name="target">This store, asked by its root.</param>
-    /// <param name="from">The bucket there.</param>
-    /// <param name="to">The bucket here; made where it is missing.</param>
-    /// <param name="progress">Is told how it goes.</param>
+    /// <summary>Prepares an import.</summary>
+    /// <param name="source">A client for the source server.</param>
+    /// <param name="target">A client for this server, with root credentials.</param>
+    /// <param name="from">The source bucket.</param>
+    /// <param name="to">The target bucket, which is created if needed.</param>
+    /// <param name="progress">Receives counts and failures.</param>
     public BucketImport(AmazonS3Client source, AmazonS3Client target, string from, string to, ImportProgress progress)
     {
         (_source, _target, _from, _to, _progress) = (source, target, from, to, progress);
@@ -69,14 +70,25 @@ internal sealed class BucketImport
         };
     }
 
+    /// <summary>Whether to count the versions that would be copied without writing anything.</summary>
+    public bool IsDryRun { get; init; }
+
     public async Task RunAsync(string prefix, CancellationToken cancellationToken)
     {
-        await new BucketSettingsImport(_source, _target, _from, _to, _progress).RunAsync(cancellationToken);
+        if (IsDryRun)
+        {
+            _targetExists = await Amazon.S3.Util.AmazonS3Util.DoesS3BucketExistV2Async(_target, _to).WaitAsync(cancellationToken);
+        }
+        else
+        {
+            await new BucketSettingsImport(_source, _target, _from, _to, _progress).RunAsync(cancellationToken);
+        }
+
         await Parallel.ForEachAsync(
             ReadKeysAsync(_source, _from, prefix, cancellationToken), new ParallelOptions { MaxDegreeOfParallelism = KeysAtOnce, CancellationToken = cancellationToken }, CopyKeyAsync);
     }
 
-    /// <summary>All versions of a key at a time, the oldest first.</summary>
+    /// <summary>Lists versions grouped by key, oldest first.</summary>
     private static async IAsyncEnumerable<List<S3ObjectVersion>> ReadKeysAsync(
         AmazonS3Client client, string bucket, string prefix, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -105,7 +117,7 @@ internal sealed class BucketImport
             yield return InOrder(versions);
         }
 
-        // Listings name the newest first.
+        // S3 lists the newest version first.
         static List<S3ObjectVersion> InOrder(List<S3ObjectVersion> versions)
         {
             versions.Reverse();
@@ -119,10 +131,9 @@ internal sealed class BucketImport
         try
         {
             var present = new HashSet<(DateTime?, bool)>();
-            await foreach (var there in ReadKeysAsync(_target, _to, key, cancellationToken))
+            if (_targetExists && await ReadKeysAsync(_target, _to, key, cancellationToken).FirstOrDefaultAsync(cancellationToken) is { } existing)
             {
-                present.UnionWith(there.Where(version => version.Key == key).Select(IdentityOf));
-                break;
+                present.UnionWith(existing.Where(version => version.Key == key).Select(IdentityOf));
             }
 
             foreach (var version in versions)
@@ -130,6 +141,10 @@ internal sealed class BucketImport
                 if (present.Contains(IdentityOf(version)))
                 {
                     _progress.AddPresent();
+                }
+                else if (IsDryRun)
+                {
+                    _progress.AddCopied(version.Size ?? 0);
                 }
                 else if (version.IsDeleteMarker == true)
                 {
@@ -157,7 +172,7 @@ internal sealed class BucketImport
         var eTag = parts > 0 ? await CopyInPartsAsync(version, parts, cancellationToken) : await CopyWholeAsync(version, cancellationToken);
         if (version.ETag is { } expected && expected.Trim('"') != eTag.Trim('"'))
         {
-            throw new InvalidDataException($"it has the ETag {eTag} here and {expected} there; objects encrypted by keys of a customer or of KMS cannot be held against theirs.");
+            throw new InvalidDataException($"the copy has ETag {eTag}, but the source has {expected}. Objects encrypted with SSE-C or SSE-KMS cannot be verified by ETag.");
         }
     }
 
@@ -227,7 +242,7 @@ internal sealed class BucketImport
         }
     }
 
-    /// <summary>The body where it can be sent again: in memory, or in a file that goes away when it is closed.</summary>
+    /// <summary>Buffers a body in memory or in a temporary file, so that the upload can be retried.</summary>
     private static async Task<Stream> KeepAsync(Stream body, long length, CancellationToken cancellationToken)
     {
         Stream kept = length <= MostInMemory
@@ -235,7 +250,7 @@ internal sealed class BucketImport
             : new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None, 1 << 16, FileOptions.DeleteOnClose | FileOptions.Asynchronous);
         await body.CopyToAsync(kept, cancellationToken);
         kept.Position = 0;
-        return kept.Length == length ? kept : throw new IOException($"{kept.Length} of {length} bytes came.");
+        return kept.Length == length ? kept : throw new IOException($"Received only {kept.Length} of {length} bytes.");
     }
 
     private async Task<List<Tag>?> TagsOfAsync(S3ObjectVersion version, int? count, CancellationToken cancellationToken)
@@ -262,7 +277,7 @@ internal sealed class BucketImport
     }
 }
 
-/// <summary>Makes the bucket that another is copied into, with the settings that it has.</summary>
+/// <summary>Creates the target bucket and copies the source bucket's settings.</summary>
 internal sealed class BucketSettingsImport(AmazonS3Client source, AmazonS3Client target, string from, string to, ImportProgress progress)
 {
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -279,7 +294,7 @@ internal sealed class BucketSettingsImport(AmazonS3Client source, AmazonS3Client
 
         if ((await source.GetBucketVersioningAsync(from, cancellationToken)).VersioningConfig?.Status is { } status && status != VersionStatus.Off)
         {
-            // Suspended only when all versions are there.
+            // Versioning must be enabled to copy noncurrent versions, even if the source has suspended it.
             await target.PutBucketVersioningAsync(new PutBucketVersioningRequest { BucketName = to, VersioningConfig = new S3BucketVersioningConfig { Status = VersionStatus.Enabled } }, cancellationToken);
         }
 
@@ -310,7 +325,7 @@ internal sealed class BucketSettingsImport(AmazonS3Client source, AmazonS3Client
         }
         catch (AmazonS3Exception e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.NotImplemented or HttpStatusCode.Forbidden or HttpStatusCode.MethodNotAllowed)
         {
-            // There is none, or whoever asks may not see it.
+            // The setting is absent, unsupported, or not readable with these credentials.
             return null;
         }
     }
@@ -327,7 +342,7 @@ internal sealed class BucketSettingsImport(AmazonS3Client source, AmazonS3Client
         }
         catch (AmazonS3Exception e)
         {
-            progress.Faults.Enqueue($"the {name} of the bucket: {e.Message}");
+            progress.Faults.Enqueue($"bucket {name}: {e.Message}");
         }
     }
 }

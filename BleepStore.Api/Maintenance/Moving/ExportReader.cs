@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace BleepStore.Api.Maintenance.Moving;
 
-/// <summary>Reads the entries of an export one after the other, however large the file is.</summary>
+/// <summary>Streams the entries of an export, holding one at a time in memory.</summary>
 internal sealed class ExportReader(Stream file)
 {
     private const int LongestEntry = 256 << 20;
@@ -14,8 +14,11 @@ internal sealed class ExportReader(Stream file)
     private JsonReaderState _state;
     private string _section = "";
 
-    /// <summary>The next entry with the name of its section; null at the end. Objects that are no list are one entry.</summary>
-    /// <exception cref="InvalidDataException">The file is no export.</exception>
+    /// <summary>The known sections that were seen so far.</summary>
+    public HashSet<string> Sections { get; } = [];
+
+    /// <summary>Returns the next entry and its section name, or null at the end. A section that is a JSON object counts as one entry.</summary>
+    /// <exception cref="InvalidDataException">The file is truncated or malformed.</exception>
     public async ValueTask<(string Section, JsonElement Entry)?> NextAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -60,10 +63,15 @@ internal sealed class ExportReader(Stream file)
                     case JsonTokenType.PropertyName when reader.CurrentDepth == 1:
                         _section = reader.GetString()!;
                         break;
+                    case JsonTokenType.StartArray when reader.CurrentDepth == 1 && MetadataExport.Sections.Contains(_section):
+                        Sections.Add(_section);
+                        break;
+                    case not JsonTokenType.StartObject when reader.CurrentDepth > 1 && Sections.Contains(_section):
+                        throw new InvalidDataException($"The {_section} section has an entry that is not a JSON object.");
                     case JsonTokenType.StartObject when reader.CurrentDepth > 0:
                         if (!reader.TrySkip())
                         {
-                            // The rest of the entry is still in the file: it is read again as a whole.
+                            // The entry is incomplete. Parse it again after more data is buffered.
                             (_state, _start) = (before, _start + (int)consumed);
                             return Step.NeedsMore;
                         }
@@ -78,9 +86,9 @@ internal sealed class ExportReader(Stream file)
                 }
             }
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw new InvalidDataException($"The file is no export of metadata: {e.Message}", e);
+            throw new InvalidDataException($"The file is truncated or is not valid JSON: {e.Message}", e);
         }
     }
 
@@ -96,7 +104,7 @@ internal sealed class ExportReader(Stream file)
         {
             if (_buffer.Length >= LongestEntry)
             {
-                throw new InvalidDataException("An entry of the file is longer than 256 MiB.");
+                throw new InvalidDataException("An entry in the file exceeds 256 MiB.");
             }
 
             Array.Resize(ref _buffer, _buffer.Length * 2);

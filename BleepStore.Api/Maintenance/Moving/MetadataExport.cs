@@ -11,25 +11,34 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Moving;
 
-/// <summary>What an export is asked for.</summary>
-/// <param name="Sections">The sections that are wanted; empty for all.</param>
-/// <param name="RootKey">Opens the secrets that the file is to have; null to leave them out.</param>
+/// <summary>The options of a metadata export.</summary>
+/// <param name="Sections">The sections to write, or empty for all.</param>
+/// <param name="RootKey">The key that unwraps secrets for the file, or null to omit them.</param>
 internal sealed record ExportSettings(IReadOnlyCollection<string> Sections, RootKey? RootKey);
 
 /// <summary>
-/// Writes all metadata as JSON that other tools can read: sections and keys in order, times with milliseconds. What only this product knows stands in the field
-/// <c>bleepstore</c> of each entry, from which every engine makes the same store again.
+/// Writes metadata as JSON with sorted sections and fields. Each entry has descriptive fields for other tools, and a
+/// <c>bleepstore</c> field with the complete record, which is what an import reads.
 /// </summary>
 internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings settings)
 {
-    /// <summary>Stands for secrets that the file does not have.</summary>
+    /// <summary>The placeholder for an omitted secret.</summary>
     public const string Redacted = "REDACTED";
 
-    /// <summary>Version of the format.</summary>
+    /// <summary>The export format version.</summary>
     public const int Version = 1;
 
-    /// <summary>The field with the whole record.</summary>
+    /// <summary>The name of the field that holds the complete record.</summary>
     public const string Whole = "bleepstore";
+
+    /// <summary>The name of the section that describes the export.</summary>
+    public const string Header = "bleepstore_export";
+
+    /// <summary>The header field that holds <see cref="PrecisionValue"/>.</summary>
+    public const string PrecisionField = "precision_check";
+
+    /// <summary>An integer that a double cannot represent. If a tool has changed it, that tool has also rounded the blob ids.</summary>
+    public const long PrecisionValue = (1L << 53) + 1;
 
     private const int FlushAt = 256 << 10;
 
@@ -38,20 +47,21 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
     private readonly Dictionary<long, string> _buckets = [];
     private long _count;
 
-    /// <summary>All sections by name, in the order of the file.</summary>
+    /// <summary>The section names, in file order.</summary>
     public static IReadOnlyList<string> Sections { get; } = ["accounts", "buckets", "credentials", "identities", "multipart_parts", "multipart_uploads", "objects", "store_keys"];
 
-    /// <summary>Writes the file; the answer is how many entries it has.</summary>
+    /// <summary>Writes the export and returns the number of entries.</summary>
     public async Task<long> WriteAsync(Stream file, DateTimeOffset now, CancellationToken cancellationToken)
     {
         await using var json = new Utf8JsonWriter(file, Readable);
         json.WriteStartObject();
         await WriteSectionAsync(json, "accounts", IdentityRowsAsync(SnapshotRowKind.Account, cancellationToken), cancellationToken);
-        json.WriteStartObject("bleepstore_export");
+        json.WriteStartObject(Header);
         json.WriteString("exported_at", Time(now));
+        json.WriteNumber(PrecisionField, PrecisionValue);
         if (settings.RootKey is { } rootKey)
         {
-            // Else encrypted objects could not be read where there is another one.
+            // A target with a different root key needs this one to rewrap the encryption keys.
             json.WriteString("root_key", rootKey.ToHex());
         }
 
@@ -114,7 +124,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
 
     private async Task WriteSectionAsync(Utf8JsonWriter json, string name, IAsyncEnumerable<SnapshotRow> rows, CancellationToken cancellationToken)
     {
-        // Buckets give objects their names, also where they are not wanted themselves.
+        // Buckets are always read, because object entries include the bucket name.
         var isWanted = settings.Sections.Count == 0 || settings.Sections.Contains(name);
         if (!isWanted && name != "buckets")
         {
@@ -213,7 +223,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
 
                 json.WriteEndObject();
                 break;
-            default: throw new InvalidOperationException($"No JSON for {value.GetType()}.");
+            default: throw new InvalidOperationException($"Cannot write {value.GetType()} as JSON.");
         }
     }
 
@@ -242,7 +252,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         json.WriteEndObject();
     }
 
-    /// <summary>How the record of a row looks as JSON.</summary>
+    /// <summary>Returns the JSON contract for records of a kind.</summary>
     public static JsonTypeInfo ShapeOf(SnapshotRowKind kind) => kind switch
     {
         SnapshotRowKind.Account => RecordShapes.Default.AccountRecord,
@@ -256,6 +266,6 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         SnapshotRowKind.ManifestChunk => RecordShapes.Default.ManifestChunk,
         SnapshotRowKind.CompletedUpload => RecordShapes.Default.CompletedUploadRecord,
         SnapshotRowKind.Numbers => RecordShapes.Default.SnapshotNumbers,
-        _ => throw new MetadataFormatException($"The file has rows of the kind {kind}, which this release does not know."),
+        _ => throw new MetadataFormatException($"This release does not support rows of kind {kind}."),
     };
 }

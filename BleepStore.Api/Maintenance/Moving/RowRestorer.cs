@@ -5,7 +5,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Moving;
 
-/// <summary>Puts rows of a snapshot into a store that had nothing, many in a command.</summary>
+/// <summary>Writes snapshot rows to an empty store in batches.</summary>
 internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
 {
     private const int RowsPerCommand = 400;
@@ -14,7 +14,7 @@ internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
     private readonly ImmutableArray<SnapshotRow>.Builder _rows = ImmutableArray.CreateBuilder<SnapshotRow>();
     private int _bytes;
 
-    /// <summary>Takes a row; it is there after <see cref="FlushAsync"/>.</summary>
+    /// <summary>Buffers a row. It is stored no later than the next <see cref="FlushAsync"/>.</summary>
     public async ValueTask AddAsync(SnapshotRow row, CancellationToken cancellationToken)
     {
         _rows.Add(row);
@@ -25,7 +25,7 @@ internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
         }
     }
 
-    /// <summary>Stores what was taken.</summary>
+    /// <summary>Writes the buffered rows.</summary>
     public async ValueTask FlushAsync(CancellationToken cancellationToken)
     {
         await metadata.ExecuteAsync(new RestoreRows { Time = time.GetUtcNow(), Rows = _rows.ToImmutable() }, cancellationToken);

@@ -6,13 +6,13 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Moving;
 
-/// <summary>Lets rows that go to another store be read with its root key: secrets and the store's keys are wrapped by one.</summary>
+/// <summary>Rewraps secret keys and store keys for a store with a different root key.</summary>
 internal static class RowRewrapping
 {
-    /// <summary>The row as the other store is to have it.</summary>
-    /// <param name="row">What comes.</param>
-    /// <param name="former">The root key that it was wrapped by.</param>
-    /// <param name="next">The root key of the other store.</param>
+    /// <summary>Returns the row with its secret wrapped by the target's root key.</summary>
+    /// <param name="row">The source row.</param>
+    /// <param name="former">The source's root key.</param>
+    /// <param name="next">The target's root key.</param>
     public static SnapshotRow Rewrap(SnapshotRow row, RootKey former, RootKey next) => row.Record switch
     {
         CredentialRecord { WrappedSecret.IsEmpty: false } credential when former.Id != next.Id

@@ -90,6 +90,9 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         }
     }
 
+    /// <summary>Returns whether a KMS key id names the default key, which is backed by the first store key.</summary>
+    public static bool IsManagedKey(string id) => id == ManagedKeyId || id.EndsWith(':' + ManagedKeyId, StringComparison.Ordinal);
+
     private async ValueTask<(string Id, byte[] Key)> FindKmsKeyAsync(string id, bool isNew, CancellationToken cancellationToken)
     {
         if (settings.KmsKeys.Find(id) is { } key)
@@ -97,7 +100,7 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
             return (id, key.Material.ToArray());
         }
 
-        if (id != ManagedKeyId && !id.EndsWith(':' + ManagedKeyId, StringComparison.Ordinal))
+        if (!IsManagedKey(id))
         {
             throw new S3Exception(S3Errors.KMSNotFoundException.Because(
                 id.StartsWith("arn:", StringComparison.Ordinal) || Guid.TryParse(id, out _) ? $"Key '{id}' does not exist" : $"Invalid keyId '{id}'"));

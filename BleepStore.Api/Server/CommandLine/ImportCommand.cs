@@ -9,7 +9,7 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>The command <c>import s3://BUCKET</c>: copies a bucket of another S3 server into the one that runs by the configuration.</summary>
+/// <summary>The <c>import</c> command, which copies a bucket from another S3 server into the running server.</summary>
 internal sealed class ImportCommand(CommandBuilder cli)
 {
     private const string Scheme = "s3://";
@@ -17,15 +17,16 @@ internal sealed class ImportCommand(CommandBuilder cli)
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
 
     private readonly Argument<string> _source = new("SOURCE") { Description = "s3://BUCKET or s3://BUCKET/PREFIX" };
-    private readonly Option<string?> _to = new("--to") { Description = "Name of the bucket here (default: the same)", HelpName = "BUCKET" };
-    private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "URL of the other server (default: as the AWS CLI finds it)", HelpName = "URL" };
-    private readonly Option<string?> _region = new("--region") { Description = "Its region", HelpName = "REGION" };
+    private readonly Option<string?> _to = new("--to") { Description = "Target bucket (default: the source bucket's name)", HelpName = "BUCKET" };
+    private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Source server URL (default: from the AWS CLI configuration)", HelpName = "URL" };
+    private readonly Option<string?> _region = new("--region") { Description = "Source region", HelpName = "REGION" };
     private readonly Option<string?> _url = OwnServer.CreateUrlOption();
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report how much would be copied without writing anything" };
 
     public Command Create() => cli.CreateConfigured(
         "import",
         "Copy a bucket from another S3 server, including versions, metadata, tags, locks and timestamps. Run it again to resume.",
-        [_source, _to, _endpoint, _region, _url],
+        [_source, _to, _endpoint, _region, _url, _dryRun],
         RunAsync);
 
     private async Task<int> RunAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
@@ -34,7 +35,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
         var name = source.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) ? source[Scheme.Length..].Split('/', 2) : [""];
         if (name[0].Length == 0)
         {
-            throw new ConfigurationException($"{source}: a bucket is expected, such as s3://photos.");
+            throw new ConfigurationException($"Invalid source {source}. Specify a bucket, such as s3://photos.");
         }
 
         using var signals = new StopSignals(cancellationToken);
@@ -43,24 +44,25 @@ internal sealed class ImportCommand(CommandBuilder cli)
         using var handler = OwnServer.CreateHandler(options.Server);
         using var here = BucketCommands.Connect(options, server, handler);
         var progress = new ImportProgress();
-        var run = new BucketImport(there, here, name[0], parsed.GetValue(_to) ?? name[0], progress).RunAsync(name.Length > 1 ? name[1] : "", signals.Stop);
+        var isDryRun = parsed.GetValue(_dryRun);
+        var run = new BucketImport(there, here, name[0], parsed.GetValue(_to) ?? name[0], progress) { IsDryRun = isDryRun }.RunAsync(name.Length > 1 ? name[1] : "", signals.Stop);
         try
         {
             while (await Task.WhenAny(run, Task.Delay(ProgressInterval, signals.Stop)) != run && !signals.Stop.IsCancellationRequested)
             {
-                await cli.Errors.WriteLineAsync(Describe(progress));
+                await cli.Errors.WriteLineAsync(Describe(progress, isDryRun));
             }
 
             await run;
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: stopped; run it again to go on. {Describe(progress)}");
+            await cli.Errors.WriteLineAsync($"bleepstore: The import was interrupted. Run it again to resume. {Describe(progress, isDryRun)}");
             return ExitCodes.Interrupted;
         }
         catch (Exception e) when (e is AmazonS3Exception or AmazonClientException or HttpRequestException)
         {
-            throw new StartException(ExitCodes.Failure, $"The bucket cannot be copied. {e.Message}", e);
+            throw new StartException(ExitCodes.Failure, $"Failed to copy the bucket. {e.Message}", e);
         }
 
         foreach (var fault in progress.Faults)
@@ -68,12 +70,12 @@ internal sealed class ImportCommand(CommandBuilder cli)
             await cli.Errors.WriteLineAsync($"bleepstore: not copied: {fault}");
         }
 
-        await cli.Output.WriteLineAsync($"import: {Describe(progress)}");
+        await cli.Output.WriteLineAsync($"import: {Describe(progress, isDryRun)}");
         return progress.Faults.IsEmpty ? ExitCodes.Success : ExitCodes.Failure;
     }
 
-    private static string Describe(ImportProgress progress)
-        => string.Create(CultureInfo.InvariantCulture, $"{progress.Copied} versions copied ({CheckReport.Size(progress.Bytes)}), {progress.Present} were there, {progress.Faults.Count} faults");
+    private static string Describe(ImportProgress progress, bool isDryRun)
+        => string.Create(CultureInfo.InvariantCulture, $"{progress.Copied} versions {(isDryRun ? "would be copied" : "copied")} ({CheckReport.Size(progress.Bytes)}), {progress.Present} already present, {progress.Faults.Count} failed");
 
     private AmazonS3Client Connect(ParseResult parsed)
     {

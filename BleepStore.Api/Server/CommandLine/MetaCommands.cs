@@ -10,37 +10,48 @@ using BleepStore.Metadata.Files;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>The commands <c>meta export</c> and <c>meta import</c>, which move metadata between engines. The bytes stay where they are.</summary>
+/// <summary>The <c>meta</c> command group and its <c>export</c> command.</summary>
 internal sealed class MetaCommands(CommandBuilder cli)
 {
-    private readonly Argument<string> _file = new("FILE") { Description = "The file of the metadata" };
-    private readonly Option<bool> _credentials = new("--include-credentials") { Description = "Write the secrets of access keys into the file, readable for everybody who has it" };
-    private readonly Option<string?> _tables = new("--tables") { Description = $"Some of {string.Join(", ", MetadataExport.Sections)}, with commas (default: all)", HelpName = "NAMES" };
-    private readonly Option<bool> _merge = new("--merge") { Description = "What is there stays (the default)" };
-    private readonly Option<bool> _replace = new("--replace") { Description = "What the file has takes the place of what is there" };
+    private readonly Argument<string> _file = new("FILE") { Description = "The file to write" };
+    private readonly Option<bool> _credentials = new("--include-credentials") { Description = "Include secret keys and the root key in plain text" };
+    private readonly Option<string?> _tables = new("--tables") { Description = $"Comma-separated tables to export: {string.Join(", ", MetadataExport.Sections)} (default: all)", HelpName = "NAMES" };
 
     public Command Create() => new("meta", "Move metadata between engines. Object data is not copied.")
     {
         cli.CreateConfigured("export", "Export metadata as JSON. Stop the server first unless it uses a shared database.", [_file, _credentials, _tables], ExportAsync),
-        cli.CreateConfigured("import", "Import a metadata export into the configured engine (offline).", [_file, _merge, _replace], ImportAsync),
+        new MetaImportCommand(cli).Create(),
     };
 
     private async Task<int> ExportAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
     {
+        try
+        {
+            return await WriteExportAsync(parsed, options, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or MetadataFormatException or RootKeyException)
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"Export failed. {e.Message}", e);
+        }
+    }
+
+    private async Task<int> WriteExportAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
+    {
         var sections = (parsed.GetValue(_tables) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         if (sections.FirstOrDefault(section => !MetadataExport.Sections.Contains(section, StringComparer.Ordinal)) is { } unknown)
         {
-            throw new ConfigurationException($"--tables: there is no {unknown}; the names are {string.Join(", ", MetadataExport.Sections)}.");
+            throw new ConfigurationException($"--tables: unknown table {unknown}. Valid tables are {string.Join(", ", MetadataExport.Sections)}.");
         }
 
-        RequireThere(options.Metadata);
-        await using var metadata = await OpenAsync(options, isReadOnly: true, newStoreId: null, cancellationToken);
+        RequireExistingStore(options.Metadata);
+        await using var metadata = await MetadataPlace.OpenAsync(options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly: true, cancellationToken);
         await using var snapshot = await OpenSnapshotAsync(metadata, cancellationToken);
+        await ImportState.RequireCompleteAsync(snapshot, cancellationToken);
         var rootKey = parsed.GetValue(_credentials) ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : null;
         var path = Path.GetFullPath(parsed.GetValue(_file)!);
         var unfinished = path + ".new";
         long count;
-        // Under its name when it is whole; for its owner alone, since it tells of everything.
+        // The file may contain secrets, so only its owner can read it. It gets its final name once it is complete.
         await using (var file = DirectoryLock.CreatePrivate(unfinished, FileShare.None))
         {
             await using (var buffered = new BufferedStream(file, 1 << 20))
@@ -52,68 +63,8 @@ internal sealed class MetaCommands(CommandBuilder cli)
         }
 
         File.Move(unfinished, path, overwrite: true);
-        await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"export: {count} entries of {options.Metadata.Place} in {path}"));
+        await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"export: {count} entries from {options.Metadata.Place} written to {path}"));
         return ExitCodes.Success;
-    }
-
-    private async Task<int> ImportAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
-    {
-        if (parsed.GetValue(_merge) && parsed.GetValue(_replace))
-        {
-            throw new ConfigurationException("--merge and --replace: only one of the two can be meant.");
-        }
-
-        var path = Path.GetFullPath(parsed.GetValue(_file)!);
-        if (!File.Exists(path))
-        {
-            throw new StartException(ExitCodes.Usage, $"There is no file {path}.");
-        }
-
-        try
-        {
-            ExportedStore exported;
-            await using (var first = File.OpenRead(path))
-            {
-                exported = await MetadataImport.FindStoreAsync(first, cancellationToken);
-            }
-
-            var storeId = exported.StoreId;
-            await using var metadata = await OpenAsync(options, isReadOnly: false, storeId, cancellationToken);
-            if (storeId is not null && metadata.StoreId != storeId)
-            {
-                throw new StartException(
-                    ExitCodes.StoreUnavailable,
-                    $"The metadata there is of another store ({metadata.StoreId}), whose storage does not have the bytes of these objects ({storeId}). Name an empty place, or copy the objects with bleepstore import.");
-            }
-
-            (RootKey, RootKey)? keys = null;
-            if (exported.RootKey is { } former)
-            {
-                var hasNone = (await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken)).IsEmpty;
-                keys = (former, RootKeyFile.Open(options, cli.Environment, mayCreate: hasNone));
-            }
-
-            await using var file = File.OpenRead(path);
-            var counts = await new MetadataImport(metadata, parsed.GetValue(_replace), keys, TimeProvider.System).RunAsync(file, cancellationToken);
-            await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"import: {counts.Taken} entries taken, {counts.Present} were there"));
-            if (counts.WithoutSecret > 0)
-            {
-                await cli.Errors.WriteLineAsync(string.Create(
-                    CultureInfo.InvariantCulture, $"bleepstore: {counts.WithoutSecret} access keys were left out, since the file has no secrets: export with --include-credentials, or make new keys."));
-            }
-
-            if (counts.WithoutBytes > 0)
-            {
-                await cli.Errors.WriteLineAsync(string.Create(
-                    CultureInfo.InvariantCulture, $"bleepstore: {counts.WithoutBytes} objects of another product were left out: copy them with bleepstore import s3://BUCKET."));
-            }
-
-            return ExitCodes.Success;
-        }
-        catch (Exception e) when (e is InvalidDataException or MetadataFormatException or System.Text.Json.JsonException)
-        {
-            throw new StartException(ExitCodes.Usage, e.Message, e);
-        }
     }
 
     private async Task<IMetadataStore> OpenSnapshotAsync(IMetadataStore metadata, CancellationToken cancellationToken)
@@ -124,33 +75,21 @@ internal sealed class MetaCommands(CommandBuilder cli)
         }
         catch (NotSupportedException)
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: warning: {metadata.Engine} shows no earlier state: what is written in the meantime may be in the file in part.");
+            await cli.Errors.WriteLineAsync($"bleepstore: warning: {metadata.Engine} does not support snapshots, so concurrent writes may be exported partially.");
             return metadata;
         }
     }
 
-    private static void RequireThere(MetadataOptions options)
+    private static void RequireExistingStore(MetadataOptions options)
     {
         if (options.Engine == MetadataEngine.Memory)
         {
-            throw new StartException(ExitCodes.Usage, "What is kept in memory is gone with its process: there is nothing to export.");
+            throw new StartException(ExitCodes.Usage, "Cannot export the memory engine, because its metadata exists only inside the server process.");
         }
 
         if (options.IsOnDisk && !Path.Exists(options.Place))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"There is no store: {options.Place} does not exist.");
-        }
-    }
-
-    private async Task<IMetadataStore> OpenAsync(BleepStoreOptions options, bool isReadOnly, string? newStoreId, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await MetadataPlace.OpenAsync(options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly, cancellationToken, newStoreId);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or MetadataFormatException)
-        {
-            throw new StartException(ExitCodes.StoreUnavailable, $"The metadata cannot be opened. {e.Message}", e);
+            throw new StartException(ExitCodes.StoreUnavailable, $"No store found: {options.Place} does not exist.");
         }
     }
 }

@@ -93,6 +93,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
     /// <param name="environment">Provides the cluster's root key.</param>
     public async Task CopyRowsAsync(IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
+        await ImportState.RequireCompleteAsync(_store, cancellationToken);
         var wrapped = await _store.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
         var next = RootKeyFile.Open(options.RootKeyPath, environment.Variables.GetValueOrDefault(RootKeyFile.EnvironmentVariable), mayCreate: false);
         var former = wrapped is [var some] && !next.IsWrappedByIt(some.WrappedSecret.Span) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : next;

@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Moving;
 using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Rules.Encryption;
 using BleepStore.Api.Server.Accounts;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
@@ -242,6 +244,7 @@ internal static class StoreOpening
     private static async Task RequireCompleteAsync(IMetadataStore metadata, BleepStoreOptions options, CancellationToken cancellationToken)
     {
         await MarkedRestorePlace.RequireRestoredAsync(metadata, options.Metadata.Place, cancellationToken);
+        await ImportState.RequireCompleteAsync(metadata, cancellationToken);
     }
 
     private static void RequireStandalone(BleepStoreOptions options, string feature)
@@ -289,11 +292,18 @@ internal static class StoreOpening
         }
 
         var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
-        var rootKey = RootKeyFile.Open(options.RootKeyPath, fromEnvironment, mayCreate: wrapped.IsEmpty && !options.Server.IsReadOnly);
+        // A store that was imported without credentials has only its store keys to identify the root key.
+        var storeKeys = wrapped.IsEmpty ? await metadata.ListStoreKeysAsync(cancellationToken) : [];
+        var rootKey = RootKeyFile.Open(options.RootKeyPath, fromEnvironment, mayCreate: wrapped.IsEmpty && storeKeys.IsEmpty && !options.Server.IsReadOnly);
         foreach (var credential in wrapped)
         {
             // Detect a wrong root key before it encrypts anything.
             _ = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
+        }
+
+        foreach (var key in storeKeys)
+        {
+            _ = rootKey.Unwrap(key.WrappedKey.Span, StoreKeys.ContextOf(key.Id));
         }
 
         return rootKey;

@@ -1,0 +1,177 @@
+using System.CommandLine;
+using System.Globalization;
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Maintenance.Moving;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Server.RootKeys;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Memory;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>The <c>meta import</c> command, which loads a metadata export into the configured engine.</summary>
+internal sealed class MetaImportCommand(CommandBuilder cli)
+{
+    // Long enough for three heartbeats.
+    private const int HeartbeatWaitSeconds = 10;
+
+    private readonly Argument<string> _file = new("FILE") { Description = "The export to read" };
+    private readonly Option<bool> _merge = new("--merge") { Description = "Add missing entries and keep existing ones (default)" };
+    private readonly Option<bool> _replace = new("--replace") { Description = "Also update existing entries and remove those deleted in the source. Newer objects and object locks are kept" };
+    private readonly Option<bool> _skipMissing = new("--skip-missing") { Description = "Leave out objects whose data is missing instead of failing" };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Validate the export and report the changes without making them" };
+
+    public Command Create() => cli.CreateConfigured(
+        "import", "Import a metadata export into the configured engine (offline).", [_file, _merge, _replace, _skipMissing, _dryRun], RunAsync);
+
+    private async Task<int> RunAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
+    {
+        if (parsed.GetValue(_merge) && parsed.GetValue(_replace))
+        {
+            throw new ConfigurationException("--merge and --replace cannot be used together.");
+        }
+
+        if (options.Metadata.Engine == MetadataEngine.Memory)
+        {
+            throw new ConfigurationException("Cannot import into the memory engine. Set metadata.engine to a durable engine.");
+        }
+
+        using var signals = new StopSignals(cancellationToken);
+        using var workspace = new ImportWorkspace();
+        var report = new ImportReport();
+        try
+        {
+            var export = await LoadAsync(Path.GetFullPath(parsed.GetValue(_file)!), workspace, report, signals.Stop);
+            return await ImportAsync(parsed, options, export, workspace, report, signals.Stop);
+        }
+        catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
+        {
+            throw new StartException(ExitCodes.Interrupted, "The import was interrupted. Run the same command again to finish it.");
+        }
+        catch (RootKeyException e)
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"Import failed. {e.Message} Configure the matching root key, or export with --include-credentials.", e);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or MetadataFormatException)
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"Import failed. {e.Message}", e);
+        }
+    }
+
+    private static async Task<ExportFile> LoadAsync(string path, ImportWorkspace workspace, ImportReport report, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ExportFile.LoadAsync(path, workspace, report, cancellationToken);
+        }
+        catch (Exception e) when (e is InvalidDataException or FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException)
+        {
+            throw new StartException(ExitCodes.Usage, $"Cannot read {path}. {e.Message} Nothing was imported.", e);
+        }
+    }
+
+    private async Task<int> ImportAsync(
+        ParseResult parsed, BleepStoreOptions options, ExportFile export, ImportWorkspace workspace, ImportReport report, CancellationToken cancellationToken)
+    {
+        var isDryRun = parsed.GetValue(_dryRun);
+        var environment = new HostEnvironmentValues { Variables = cli.Environment, CrashPoints = ProcessCrashPoints.FromEnvironment() };
+        await using var metadata = await OpenMetadataAsync(options.Metadata, environment, isDryRun, cancellationToken);
+        await MarkedRestorePlace.RequireRestoredAsync(metadata, options.Metadata.Place, cancellationToken);
+        await RequireNoServersAsync(metadata, environment.Time, cancellationToken);
+        await using var storage = export.StoreId is null ? null : await TryOpenStorageAsync(options, export.StoreId, environment, cancellationToken);
+
+        var hasRootKey = File.Exists(options.RootKeyPath) || !string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, cli.Environment));
+        var rootKey = hasRootKey ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : export.RootKey;
+        var settings = new ImportOptions(parsed.GetValue(_replace), parsed.GetValue(_skipMissing), rootKey);
+        var import = await MetadataImport.PlanAsync(export, workspace, report, settings, metadata, storage, environment.Time.GetUtcNow(), cancellationToken);
+        foreach (var line in report.Lines)
+        {
+            await cli.Errors.WriteLineAsync($"bleepstore: {line}");
+        }
+
+        if (report.HasErrors)
+        {
+            throw new StartException(ExitCodes.Failure, "Nothing was imported.");
+        }
+
+        var counts = workspace.Count();
+        var summary = string.Create(
+            CultureInfo.InvariantCulture, $"{counts.Added} entries added, {counts.Updated} updated, {counts.Removed} removed, {counts.Unchanged} unchanged, {counts.Skipped} skipped");
+        if (isDryRun)
+        {
+            return await cli.PrintAsync($"import (dry run, nothing changed): {summary}");
+        }
+
+        if (!hasRootKey && rootKey is not null)
+        {
+            RootKeyFile.Restore(options.RootKeyPath, rootKey);
+        }
+
+        await import.ApplyAsync(cancellationToken);
+        await cli.Output.WriteLineAsync($"import: {summary}");
+        if (export.StoreId is not null)
+        {
+            await cli.Output.WriteLineAsync("If this database replaces the source, run 'bleepstore storage claim --offline' so that it can free storage. Do not claim during a rehearsal.");
+        }
+
+        return ExitCodes.Success;
+    }
+
+    // A dry run must not create the store, so it plans against an empty one in memory.
+    private static async Task<IMetadataStore> OpenMetadataAsync(MetadataOptions options, HostEnvironmentValues environment, bool isDryRun, CancellationToken cancellationToken)
+    {
+        if (isDryRun && options.IsOnDisk && !Path.Exists(options.Place))
+        {
+            return new MemoryMetadataStore();
+        }
+
+        try
+        {
+            return await MetadataPlace.OpenAsync(options, environment, isReadOnly: isDryRun, cancellationToken);
+        }
+        catch (MetadataFormatException e) when (e.IsEmptyDatabase)
+        {
+            return new MemoryMetadataStore();
+        }
+    }
+
+    // A killed server leaves its row behind, so only an advancing heartbeat proves that one is running.
+    private static async Task RequireNoServersAsync(IMetadataStore metadata, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var before = (await metadata.ListServersAsync(cancellationToken)).Servers.Select(server => (server.Boot, server.Beat)).ToHashSet();
+        for (var second = 0; before.Count > 0 && second < HeartbeatWaitSeconds; second++)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
+            if ((await metadata.ListServersAsync(cancellationToken)).Servers.FirstOrDefault(server => !before.Contains((server.Boot, server.Beat))) is { } running)
+            {
+                throw new StartException(ExitCodes.StoreUnavailable, $"A server on {running.Name} is using the database. Stop all servers before importing.");
+            }
+        }
+    }
+
+    /// <summary>Opens the exported store's storage read-only. Warns and returns null if it is unavailable, as when the data is copied after the metadata.</summary>
+    private async Task<IObjectStorage?> TryOpenStorageAsync(BleepStoreOptions options, string storeId, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var reason = "The configured storage does not hold the exported store's data.";
+        if (options.Cluster is null && options.Storage.Backend != StorageBackend.Memory && (options.Storage.Directory is null || Path.Exists(options.Storage.Place)))
+        {
+            try
+            {
+                await using var place = await StoragePlace.TakeForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);
+                if (place.StoreId == storeId)
+                {
+                    return place.Open();
+                }
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or StartException)
+            {
+                reason = e.Message;
+            }
+        }
+
+        await cli.Errors.WriteLineAsync($"bleepstore: warning: Object data was not checked. {reason} Run 'bleepstore fsck' before serving.");
+        return null;
+    }
+}

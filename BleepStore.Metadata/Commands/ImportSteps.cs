@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>Steps shared by the import commands. None of them creates garbage rows, because the exporting database may still use the blobs.</summary>
+internal static class ImportSteps
+{
+    /// <summary>The most database rows that one imported row can change.</summary>
+    public const int MaxChangesPerRow = 8;
+
+    /// <summary>Returns <paramref name="bucket"/> with the versioning and object lock of <paramref name="other"/>, which cannot be turned off.</summary>
+    public static BucketRecord KeepProtection(BucketRecord bucket, BucketRecord? other) => other switch
+    {
+        { ObjectLockEnabled: true } when !bucket.ObjectLockEnabled
+            => bucket with { ObjectLockEnabled = true, Versioning = VersioningState.Enabled, DefaultRetention = other.DefaultRetention },
+        not null when bucket.Versioning == VersioningState.Unversioned => bucket with { Versioning = other.Versioning },
+        _ => bucket,
+    };
+
+    /// <summary>Returns <paramref name="version"/> with a legal hold and retention at least as strong as those of <paramref name="other"/>.</summary>
+    public static ObjectRecord KeepProtection(ObjectRecord version, ObjectRecord other, DateTimeOffset now)
+    {
+        var kept = other.Lock.LegalHold == LegalHold.On ? version.Lock with { LegalHold = LegalHold.On } : version.Lock;
+        if (!other.Lock.AllowsRetention(kept.Mode, kept.RetainUntil, now, bypassesGovernance: false))
+        {
+            kept = kept with
+            {
+                Mode = kept.Mode == RetentionMode.Compliance && kept.RetainUntil > now ? kept.Mode : other.Lock.Mode,
+                RetainUntil = kept.RetainUntil > other.Lock.RetainUntil ? kept.RetainUntil : other.Lock.RetainUntil,
+            };
+        }
+
+        return version with { Lock = kept };
+    }
+
+    /// <summary>Finds the stored version with the same key and version id, whether or not it is current.</summary>
+    public static ObjectRecord? FindSameVersion(this IMetadataTransaction transaction, long bucketId, ObjectRecord version)
+        => transaction.FindObject(bucketId, version.Key) is { } current && current.VersionId == version.VersionId
+            ? current
+            : transaction.FindVersion(bucketId, version.Key, version.VersionId);
+
+    /// <summary>Inserts a version at the position that its order gives it in the key's history.</summary>
+    public static void InsertVersion(this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ReadOnlyMemory<byte> inlineBody)
+    {
+        var objects = 0;
+        var current = transaction.FindObject(bucketId, version.Key);
+        var isNewest = (current ?? transaction.FindNewestVersion(bucketId, version.Key)) is not { } newest || newest.Order < version.Order;
+        if (isNewest && current is not null)
+        {
+            transaction.DeleteObject(bucketId, current.Key);
+            transaction.PutVersion(bucketId, current);
+            objects--;
+        }
+
+        if (isNewest && !version.IsDeleteMarker)
+        {
+            transaction.PutObject(bucketId, version);
+            objects++;
+        }
+        else
+        {
+            transaction.PutVersion(bucketId, version);
+        }
+
+        transaction.PutBytes(version.Segments, inlineBody, new BlobOwner(BlobId: 0, bucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
+        transaction.AddToCounters(bucketId, objects, version.Size);
+    }
+
+    /// <summary>Removes a stored version from the metadata and leaves its blobs in storage.</summary>
+    public static void UnlinkVersion(this IMetadataTransaction transaction, long bucketId, ObjectRecord version)
+    {
+        transaction.ReleaseSegments(version.Segments);
+        transaction.RemoveFromHistory(bucketId, version, transaction.FindObject(bucketId, version.Key));
+    }
+
+    /// <summary>Deletes the owner rows and inline bodies of segments.</summary>
+    public static void ReleaseSegments(this IMetadataTransaction transaction, ImmutableArray<Segment> segments)
+    {
+        foreach (var segment in segments)
+        {
+            if (segment.Kind == SegmentKind.Inline)
+            {
+                transaction.DeleteInlineBody(segment.BlobId);
+            }
+            else
+            {
+                transaction.DeleteBlobOwner(segment.BlobId);
+            }
+        }
+    }
+}

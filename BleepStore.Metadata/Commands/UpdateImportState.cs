@@ -1,0 +1,38 @@
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>Records the start or end of an import. Returns false, and changes nothing, if a server or another import has started in the meantime.</summary>
+internal sealed record UpdateImportState : MetadataCommand<bool>
+{
+    /// <summary>The store property that holds the state.</summary>
+    public const string Property = "metadata-import";
+
+    public required string? Expected { get; init; }
+
+    public required string Value { get; init; }
+
+    /// <summary>The highest boot number when the import was planned.</summary>
+    public required uint ExpectedBoot { get; init; }
+
+    /// <summary>
+    /// The id that an unused database takes over, or null to keep its id. It changes together with the state, so a crash cannot leave an empty
+    /// database that passes for the exported store.
+    /// </summary>
+    public string? StoreId { get; init; }
+
+    /// <inheritdoc/>
+    public override bool Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindProperty(Property) != Expected || transaction.HighestBoot(node: 0) != ExpectedBoot)
+        {
+            return false;
+        }
+
+        if (StoreId is not null)
+        {
+            transaction.SetStoreId(StoreId);
+        }
+
+        transaction.PutProperty(Property, Value);
+        return true;
+    }
+}
