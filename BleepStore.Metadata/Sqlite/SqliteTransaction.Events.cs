@@ -39,7 +39,7 @@ internal sealed partial class SqliteTransaction
         foreach (var stretch in events.Distinct().Order().Chunk(EventsPerStretch))
         {
             var ((from, fromOrdinal), (to, toOrdinal)) = (stretch[0], stretch[^1]);
-            if (_rows.CountEvents.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal).First(row => row.Int64(0)) == stretch.Length)
+            if (_rows.ListEventIds.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal).All(stretch.Length, row => (row.Int64(0), row.Int32(1))).SequenceEqual(stretch))
             {
                 Write(_rows.DeleteEvents.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal));
                 _meta = _meta with { Events = _meta.Events - ChangedRows };

@@ -9,6 +9,19 @@ public abstract class EventContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     [Fact]
+    public async Task A_repeated_acknowledgment_does_not_remove_another_event()
+    {
+        foreach (var key in new[] { "a", "b", "c" })
+            await ExecuteAsync(Put(key) with { Event = Event(key) });
+        var rows = await Store.ReadOutboxAsync(0, 10, Cancellation);
+
+        await ExecuteAsync(new AcknowledgeEvents { Time = Now(), Events = [rows[0].Place] });
+        await ExecuteAsync(new AcknowledgeEvents { Time = Now(), Events = [rows[0].Place, rows[2].Place] });
+
+        (await Store.ReadOutboxAsync(0, 10, Cancellation)).ShouldHaveSingleItem().Key.ShouldBe("b");
+    }
+
+    [Fact]
     public async Task Each_target_whose_rule_fits_the_key_gets_a_row_of_its_own()
     {
         var intent = Event("e") with
