@@ -5,18 +5,16 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Requests;
 
-/// <summary>What <c>x-amz-copy-source</c> names: <c>[/]bucket/key[?versionId=…]</c>, percent-encoded.</summary>
-/// <param name="Bucket">Bucket copied from.</param>
-/// <param name="Key">Key copied from.</param>
+/// <summary>A parsed <c>x-amz-copy-source</c> header: <c>[/]bucket/key[?versionId=…]</c>, percent-encoded.</summary>
 /// <param name="VersionId">Version copied; null for the current one.</param>
 internal sealed record CopySource(string Bucket, string Key, string? VersionId)
 {
     public const string Header = "x-amz-copy-source";
 
-    /// <summary>Header of the answer that tells which version was copied.</summary>
+    /// <summary>The response header that identifies the copied version.</summary>
     public const string VersionHeader = "x-amz-copy-source-version-id";
 
-    /// <summary>Refuses a copy that brings bytes of its own.</summary>
+    /// <summary>Returns an error if a copy request has a body.</summary>
     public static S3Error? RefuseBody(VerifiedRequest request)
         => request.Incoming.ContentLength is > 0
             ? S3Errors.InvalidRequest.Because("The request included a body. Requests of this type must not include a non-empty body.")
@@ -58,7 +56,7 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
         return Encoding.UTF8.GetByteCount(source.Key) <= S3Limits.MaxKeyBytes ? source : throw new S3Exception(S3Errors.KeyTooLongError);
     }
 
-    /// <summary>The right to read what is copied.</summary>
+    /// <summary>Returns the permission required to read the source.</summary>
     public static Requests.Demand Demand(IncomingRequest request)
     {
         var source = Parse(request);
@@ -66,12 +64,12 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
         return new Demand(action, S3Resource.Object, AclPermission.Read, source.Bucket, source.Key) { IsCopySource = true, VersionId = source.VersionId };
     }
 
-    /// <summary>The version id that the answer to a copy tells: the one that was asked for, or that of the version which is current.</summary>
+    /// <summary>Returns the source version ID for the response: the requested version or the current one.</summary>
     public static string? VersionOf(S3Request request)
         => Parse(request.Incoming).VersionId
             ?? (request.SourceBucket.Versioning == VersioningState.Unversioned || request.SourceObject is not { IsNull: false } source ? null : source.VersionId);
 
-    // Header values were decoded as UTF-8; raw non-ASCII text in them means its own bytes.
+    // Header values were decoded as UTF-8. Convert non-ASCII text back to one character per byte before percent-decoding.
     private static string ToLatin1(string text) => Ascii.IsValid(text) ? text : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
     // A URL of any other host is left as it is, and is then rejected as an invalid bucket name.

@@ -4,16 +4,16 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>A command as several smaller ones.</summary>
-/// <typeparam name="TResult">The outcome.</typeparam>
-/// <param name="Commands">The parts, to be executed one after the other.</param>
-/// <param name="Join">Makes one outcome of theirs.</param>
+/// <summary>A command split into smaller commands.</summary>
+/// <typeparam name="TResult">The result type.</typeparam>
+/// <param name="Commands">The commands to execute, in order.</param>
+/// <param name="Join">Combines their results.</param>
 internal sealed record CommandParts<TResult>(IReadOnlyList<MetadataCommand<TResult>> Commands, Func<IReadOnlyList<TResult>, TResult> Join);
 
-/// <summary>Divides commands by what they list.</summary>
+/// <summary>Splits commands that operate on a list of items.</summary>
 internal static class CommandParts
 {
-    /// <summary>A part for each stretch of a list; null where one is enough.</summary>
+    /// <summary>Creates one command per chunk of items. Returns null if all items fit in one chunk.</summary>
     public static CommandParts<TResult>? Of<TItem, TResult>(
         ImmutableArray<TItem> items, int itemsPerPart, Func<ImmutableArray<TItem>, MetadataCommand<TResult>> part, Func<IReadOnlyList<TResult>, TResult> join)
         => Of<TItem, TResult>(items, itemsPerPart, intent: null, (chunk, _) => part(chunk), join);
@@ -31,7 +31,6 @@ internal static class CommandParts
             ? null
             : new CommandParts<TResult>([.. items.Chunk(Math.Max(1, itemsPerPart)).Select((chunk, index) => part([.. chunk], ForPart(intent, index)))], join);
 
-    /// <summary>All outcomes in one list.</summary>
     public static ImmutableArray<T> Concat<T>(IReadOnlyList<ImmutableArray<T>> outcomes) => [.. outcomes.SelectMany(outcome => outcome)];
 
     private static EventIntent? ForPart(EventIntent? intent, int index)

@@ -3,28 +3,27 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>One key of a <see cref="DeleteObjects"/>.</summary>
+/// <summary>An entry in a <see cref="DeleteObjects"/> command.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="IfMatch">ETag (unquoted) the object must have, or <c>*</c> for any; null for no condition.</param>
-/// <param name="VersionId">The version to remove for ever; null to delete the key as the bucket's versioning says.</param>
+/// <param name="VersionId">The version to delete permanently, or null to delete the key according to the bucket's versioning state.</param>
 public sealed record ObjectToDelete(string Key, string? IfMatch = null, string? VersionId = null)
 {
-    /// <summary>Size in bytes the object must have where it is there; null for no condition.</summary>
+    /// <summary>The required size if the object exists, or null for no condition.</summary>
     public long? IfSize { get; init; }
 
-    /// <summary>Time the object must have where it is there, in whole seconds or milliseconds; null for no condition.</summary>
+    /// <summary>The required modification time if the object exists, at second or millisecond precision, or null for no condition.</summary>
     public DateTimeOffset? IfLastModified { get; init; }
 
-    /// <summary>Account that must own the object where it is there; null for any.</summary>
+    /// <summary>The required owner account if the object exists, or null for any owner.</summary>
     public string? OnlyOf { get; init; }
 
-    /// <summary>All conditions.</summary>
     public WriteCondition Condition => new(IfMatch, IfNoneMatch: false) { IfSize = IfSize, IfLastModified = IfLastModified, OnlyOf = OnlyOf };
 }
 
 /// <summary>
-/// Deletes up to 1,000 keys or versions, each on its own: one failed condition does not hinder the others. Without a version id a key of a bucket
-/// with versions gets a delete marker; an absent key or version is done.
+/// Deletes up to 1,000 keys or versions independently; a failed condition affects only its own entry. In a versioned bucket, an entry without a
+/// version id creates a delete marker. Deleting a missing key or version succeeds.
 /// </summary>
 public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
 {
@@ -34,19 +33,19 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     public required ImmutableArray<ObjectToDelete> Keys { get; init; }
 
-    /// <summary>Canonical id of who deletes: the owner of the delete markers.</summary>
+    /// <summary>The caller's canonical id, which becomes the owner of any delete markers.</summary>
     public string OwnerId { get; init; } = "";
 
-    /// <summary>Random; goes into the version ids of delete markers.</summary>
+    /// <summary>A random value used to generate the version ids of delete markers.</summary>
     public long VersionSalt { get; init; }
 
-    /// <summary>True when the request saw a bucket with versions, where keys without a version id add delete markers.</summary>
+    /// <summary>Whether the bucket was versioned when the request was made, so that entries without a version id add delete markers.</summary>
     public bool AddsMarkers { get; init; }
 
-    /// <summary>True when the caller may, and wants to, remove versions that governance retains.</summary>
+    /// <summary>Whether the caller requested, and is authorized, to bypass governance retention.</summary>
     public bool BypassesGovernance { get; init; }
 
-    /// <summary>Set for a conditional removal of one key with an invocation id.</summary>
+    /// <summary>The idempotency key for a single conditional delete that has an SDK invocation id.</summary>
     public RetryIdentity? Retry { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -74,7 +73,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         }
     }
 
-    // A key costs its object, its version, garbage, and an event or two.
+    // Each key can change an object row, a version row, a garbage row and one or two event rows.
 
     /// <inheritdoc/>
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Divide(int rows)
@@ -111,7 +110,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     private WriteOutcome Delete(IMetadataTransaction transaction, BucketRecord bucket, ObjectToDelete key)
     {
-        // Conditions are about the current object, also where an older version is to go.
+        // Conditions apply to the current object, even when deleting an older version.
         var current = transaction.FindObject(BucketId, key.Key);
         var decision = key.Condition.Decide(current);
         if (decision != WriteStatus.Done)

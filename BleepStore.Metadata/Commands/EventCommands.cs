@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Takes events out of the outbox that their targets have acknowledged.</summary>
+/// <summary>Removes acknowledged events from the outbox.</summary>
 public sealed record AcknowledgeEvents : MetadataCommand<bool>
 {
     public required ImmutableArray<(long Sequence, int Ordinal)> Events { get; init; }
@@ -32,12 +32,12 @@ public sealed record AcknowledgeEvents : MetadataCommand<bool>
     }
 }
 
-/// <summary>Moves events from the outbox to the dead letters; the answer is how many were still there.</summary>
+/// <summary>Moves events from the outbox to the dead-letter queue and returns the number moved.</summary>
 public sealed record GiveUpEvents : MetadataCommand<int>
 {
     public required ImmutableArray<DeadLetter> Letters { get; init; }
 
-    // Each row takes the place of another.
+    // Each new row replaces an existing one.
 
     /// <inheritdoc/>
     public override bool FreesSpace => true;
@@ -65,7 +65,7 @@ public sealed record GiveUpEvents : MetadataCommand<int>
     }
 }
 
-/// <summary>Takes dead letters away: back into the outbox, where they had been, or for ever. The answer is how many there were.</summary>
+/// <summary>Requeues dead letters at their original outbox positions, or discards them. Returns the number found.</summary>
 public sealed record TakeDeadLetters : MetadataCommand<int>
 {
     public required ImmutableArray<(long Sequence, int Ordinal)> Letters { get; init; }
@@ -102,7 +102,7 @@ public sealed record TakeDeadLetters : MetadataCommand<int>
     }
 }
 
-/// <summary>Tells once more of objects that are there: each that is still the one that was listed. The answer is how many.</summary>
+/// <summary>Replays events for the listed objects, skipping any that were overwritten or deleted. Returns the number replayed.</summary>
 public sealed record TellAgain : MetadataCommand<int>
 {
     public required string Bucket { get; init; }
@@ -111,7 +111,7 @@ public sealed record TellAgain : MetadataCommand<int>
 
     public required ImmutableArray<(string Key, long Order)> Objects { get; init; }
 
-    /// <summary>What is told; its time is that of each object.</summary>
+    /// <summary>The event template. Each event uses its object's modification time.</summary>
     public required EventIntent Event { get; init; }
 
     /// <inheritdoc/>

@@ -3,28 +3,28 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>What lifecycle rules want to be done with a version.</summary>
+/// <summary>The lifecycle action to apply to an object version.</summary>
 public enum ExpirationKind
 {
-    /// <summary>The current object goes as if it were deleted: where the bucket has versions, a delete marker takes its place.</summary>
+    /// <summary>Deletes the current object. In a versioned bucket, this creates a delete marker.</summary>
     Current,
 
-    /// <summary>A version or delete marker that is not the newest of its key goes for ever.</summary>
+    /// <summary>Permanently deletes a noncurrent version or delete marker.</summary>
     Noncurrent,
 
-    /// <summary>A delete marker goes that is all that is left of its key.</summary>
+    /// <summary>Removes a delete marker whose key has no other versions.</summary>
     Marker,
 }
 
-/// <summary>One version that lifecycle rules found due.</summary>
-/// <param name="Kind">What is to be done.</param>
-/// <param name="Version">The version as the rules saw it.</param>
-/// <param name="KeptNewer">How many noncurrent versions newer than it there must be, or it stays.</param>
+/// <summary>An object version that is due to expire.</summary>
+/// <param name="Kind">The action to apply.</param>
+/// <param name="Version">The version as it was when the rules were evaluated.</param>
+/// <param name="KeptNewer">The number of newer noncurrent versions that must exist for this one to expire.</param>
 public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0);
 
 /// <summary>
-/// Does what the lifecycle rules of a bucket want, each version on its own, if it and the rules are still what they were when that was decided:
-/// an object that was written or tagged anew stays, and so does one that object lock keeps, or one that is among the newest that a rule keeps.
+/// Applies lifecycle expirations independently, provided that the rules have not changed since they were evaluated. Skips versions that were
+/// overwritten or retagged, are protected by Object Lock, or are retained by NewerNoncurrentVersions.
 /// </summary>
 public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
 {
@@ -35,15 +35,15 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     public required long BucketId { get; init; }
 
-    /// <summary>The document of the rules.</summary>
+    /// <summary>The lifecycle configuration that was evaluated.</summary>
     public required string Rules { get; init; }
 
     public required ImmutableArray<Expiration> Expirations { get; init; }
 
-    /// <summary>Random; goes into the version ids of delete markers.</summary>
+    /// <summary>A random value used to generate the version ids of delete markers.</summary>
     public long VersionSalt { get; init; }
 
-    /// <summary>True when the rules were read of a bucket with versions, where objects that expire get delete markers.</summary>
+    /// <summary>Whether the bucket was versioned at evaluation time, so that expiring a current object adds a delete marker.</summary>
     public bool AddsMarkers { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -98,14 +98,14 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 : new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // Older versions never come into being, so a marker that was all there was still is, where it is the newest.
+        // Older versions cannot appear later, so a lone delete marker is still alone if it is still the newest version.
         var version = transaction.FindVersion(BucketId, key, order);
         if (version is null || isNewest != (expiration.Kind == ExpirationKind.Marker) || !version.Tags.SequenceEqual(expiration.Version.Tags))
         {
             return new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // Newer ones may have been removed since they were counted. Where nothing is current, the newest of them is a marker that stands for it.
+        // Recount, because newer versions may have been deleted. Without a current object, the count includes the latest delete marker.
         var needed = expiration.KeptNewer + (current is null ? 1 : 0);
         if (expiration.KeptNewer > 0 && transaction.CountNewerVersions(BucketId, key, order, needed) < needed)
         {

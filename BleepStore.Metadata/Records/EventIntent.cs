@@ -4,8 +4,8 @@ using System.Net;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>
-/// What a command carries when its change has to be told: made by the handler from the rules of the bucket it was authorised against. The store inserts a row
-/// for each target that it is for, with the order of the change as its sequencer.
+/// Describes the event that a command should publish. The request handler builds it from the bucket's notification rules. The store adds one outbox
+/// row per matching target and uses the order of the change as the sequencer.
 /// </summary>
 /// <param name="Id">Unique id of the event, the key for deduplication.</param>
 /// <param name="Type">Event type, e.g. <c>object.created</c>.</param>
@@ -13,7 +13,7 @@ namespace BleepStore.Metadata.Records;
 /// <param name="Principal">Canonical id of the caller.</param>
 /// <param name="SourceAddress">Address the request came from.</param>
 /// <param name="Time">Command time.</param>
-/// <param name="Targets">Names of the targets that are told whatever the change is.</param>
+/// <param name="Targets">The targets that receive the event regardless of the rules.</param>
 public sealed record EventIntent(
     string Id,
     string Type,
@@ -24,32 +24,33 @@ public sealed record EventIntent(
     ImmutableArray<string> Targets)
 {
     /// <summary>
-    /// What S3 calls it: <c>s3:ObjectCreated:Put</c>; empty for what S3 does not tell. Of a removal without its last part: that depends on what becomes of the key.
+    /// The S3 event name, such as <c>s3:ObjectCreated:Put</c>, or empty if S3 has no equivalent. For a deletion, the command appends the last segment
+    /// based on the result.
     /// </summary>
     public string Name { get; init; } = "";
 
     /// <summary>Canonical id of the bucket's owner.</summary>
     public string BucketOwner { get; init; } = "";
 
-    /// <summary>Who else is told, depending on the change; rows have none.</summary>
+    /// <summary>Rules that select additional targets. Always empty in stored outbox rows.</summary>
     public ImmutableArray<EventRule> Rules { get; init; } = [];
 }
 
-/// <summary>Which events of a bucket a target is told.</summary>
+/// <summary>A filter that selects which of a bucket's events go to a target.</summary>
 /// <param name="Target">The target's name.</param>
-/// <param name="Names">Names of events as S3 has them, or masks such as <c>s3:ObjectCreated:*</c>.</param>
-/// <param name="Prefix">Only keys that start so.</param>
-/// <param name="Suffix">Only keys that end so.</param>
+/// <param name="Names">S3 event names or wildcard patterns such as <c>s3:ObjectCreated:*</c>.</param>
+/// <param name="Prefix">The required key prefix.</param>
+/// <param name="Suffix">The required key suffix.</param>
 public sealed record EventRule(string Target, ImmutableArray<string> Names, string Prefix = "", string Suffix = "")
 {
-    /// <summary>True when the target is told of that event.</summary>
+    /// <summary>Returns whether the rule matches an event name and object key.</summary>
     /// <remarks>A filter matches literally or URL-decoded: AWS requires encoded filters, while other servers take values such as <c>c++/</c> as they are.</remarks>
     public bool Matches(string name, string key)
         => (key.StartsWith(Prefix, StringComparison.Ordinal) || key.StartsWith(WebUtility.UrlDecode(Prefix), StringComparison.Ordinal))
             && (key.EndsWith(Suffix, StringComparison.Ordinal) || key.EndsWith(WebUtility.UrlDecode(Suffix), StringComparison.Ordinal))
             && Names.Any(mask => Covers(mask, name));
 
-    /// <summary>True when a name or mask is of that event.</summary>
+    /// <summary>Returns whether a name or wildcard pattern matches an event name.</summary>
     public static bool Covers(string mask, string name)
         => mask == name || (mask.EndsWith(":*", StringComparison.Ordinal) && name.AsSpan().StartsWith(mask.AsSpan(0, mask.Length - 1), StringComparison.Ordinal));
 }
@@ -57,7 +58,7 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
 /// <summary>An event that waits in the outbox until its target has acknowledged it.</summary>
 /// <param name="Sequence">Sequence of the command that caused it.</param>
 /// <param name="Ordinal">Distinguishes events of one command.</param>
-/// <param name="Intent">What the handler attached.</param>
+/// <param name="Intent">The event details supplied by the request handler.</param>
 /// <param name="Bucket">Name of the bucket.</param>
 /// <param name="Key">Key of the object; empty for an event of a bucket.</param>
 /// <param name="Order">Order of the object version: the sequencer.</param>
@@ -75,24 +76,22 @@ public sealed record OutboxEvent(
     long Size,
     string ETag)
 {
-    /// <summary>Id of this event alone, also where its command caused many.</summary>
+    /// <summary>The event id, which is unique even if the command produced several events.</summary>
     public string Id => Ordinal == 0 ? Intent.Id : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Intent.Id}-{Ordinal}");
 
-    /// <summary>Whom it is for.</summary>
+    /// <summary>The name of the delivery target.</summary>
     public string Target => Intent.Targets.IsDefaultOrEmpty ? "" : Intent.Targets[0];
 
-    /// <summary>Its place in the outbox.</summary>
+    /// <summary>The event's position in the outbox.</summary>
     public (long Sequence, int Ordinal) Place => (Sequence, Ordinal);
 }
 
-/// <summary>An event that its target did not take, kept until somebody sends it again or drops it.</summary>
+/// <summary>An undeliverable event, kept until it is resent or discarded.</summary>
 /// <param name="Event">The event.</param>
-/// <param name="Reason">Why it was not taken.</param>
-/// <param name="Attempts">How often it was tried.</param>
-/// <param name="FailedAt">When it was given up.</param>
+/// <param name="Reason">The reason that delivery failed.</param>
+/// <param name="Attempts">The number of delivery attempts.</param>
+/// <param name="FailedAt">When the event was dead-lettered.</param>
 public sealed record DeadLetter(OutboxEvent Event, string Reason, int Attempts, DateTimeOffset FailedAt);
 
-/// <summary>How much waits.</summary>
-/// <param name="Events">Events in the outbox.</param>
-/// <param name="DeadLetters">Events that were given up.</param>
+/// <summary>The sizes of the outbox and the dead-letter queue.</summary>
 public readonly record struct OutboxCounters(long Events, long DeadLetters);

@@ -3,10 +3,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>The rules for the list of signed headers: well formed, with the host and every <c>x-amz-*</c> header that was sent.</summary>
+/// <summary>Validates the SigV4 signed header list, which must include the host and all <c>x-amz-*</c> request headers.</summary>
 internal static class SignedHeaderList
 {
-    // Names that clients sign again and again, so that looking one up allocates nothing.
+    // Common header names, interned to avoid allocations.
     private static readonly FrozenSet<string>.AlternateLookup<ReadOnlySpan<char>> KnownNames = FrozenSet.ToFrozenSet(
     [
         "accept", "accept-encoding", "amz-sdk-invocation-id", "amz-sdk-request", "cache-control", "content-disposition", "content-encoding",
@@ -20,10 +20,10 @@ internal static class SignedHeaderList
     /// <summary>The header name as a string, without an allocation for the common ones.</summary>
     public static string NameOf(ReadOnlySpan<char> name) => KnownNames.TryGetValue(name, out var known) ? known : name.ToString();
 
-    /// <summary>Refuses a list that breaks a rule.</summary>
+    /// <summary>Throws if the list is malformed or incomplete.</summary>
     /// <exception cref="S3Exception">
-    /// AuthorizationHeaderMalformed or AuthorizationQueryParametersError: not lower case, not sorted, a name twice. AccessDenied: host or a
-    /// sent <c>x-amz-*</c> header is not signed.
+    /// AuthorizationHeaderMalformed or AuthorizationQueryParametersError if the names are not lowercase, sorted and unique. AccessDenied if a
+    /// required header is unsigned.
     /// </exception>
     public static void Check(IncomingRequest request, ReadOnlySpan<char> list, bool isPresigned)
     {

@@ -8,27 +8,24 @@ namespace BleepStore.Api.Authentication.Signatures;
 
 internal sealed partial class VerifiedRequest
 {
-    /// <summary>
-    /// Finds out who sent a request, or refuses it with the error that AWS gives. Every path to a <see cref="VerifiedRequest"/> with an
-    /// account runs through a signature check in this class. Safe for concurrent use.
-    /// </summary>
+    /// <summary>Authenticates requests and throws AWS-compatible errors. This is the only way to create a <see cref="VerifiedRequest"/>. Thread-safe.</summary>
     public sealed partial class Verifier(ICredentialLookup credentials, AuthOptions options, TimeProvider time)
     {
-        // A form's file has no hash that anybody signed: its policy is what is signed.
+        // A form upload signs its policy, not the file content.
         private static readonly PayloadMode FormPayload = new PayloadMode.Unsigned();
         private const string SessionTokenName = "x-amz-security-token";
 
         private readonly SigningKeyCache _signingKeys = new();
 
-        /// <summary>The request with its sender, before a byte of its body is read.</summary>
-        /// <exception cref="S3Exception">The request is refused.</exception>
+        /// <summary>Authenticates a request without reading its body.</summary>
+        /// <exception cref="S3Exception">Authentication failed.</exception>
         public ValueTask<VerifiedRequest> VerifyAsync(IncomingRequest request, CancellationToken cancellationToken)
             => request.Query.WithPlainPlus is { } query
                 ? VerifyEitherAsync(request, request with { Query = query }, cancellationToken)
                 : VerifyAsItIsAsync(request, cancellationToken);
 
-        // A plus in a query is a space to forms and a plus to RFC 3986: proxies write %20 as the one and %2B as the other. The signature tells what
-        // was meant, and what was signed is what the request says from there on.
+        // A '+' in a query can be a space (form encoding) or a literal plus (RFC 3986), and proxies produce both. Use the interpretation that matches
+        // the signature.
         private async ValueTask<VerifiedRequest> VerifyEitherAsync(
             IncomingRequest request, IncomingRequest withPlainPlus, CancellationToken cancellationToken)
         {
@@ -74,16 +71,15 @@ internal sealed partial class VerifiedRequest
         }
 
         /// <summary>
-        /// The request that a browser's form upload stands for, with its sender: the signer of its policy, which allows all that the form says. A
-        /// form without any signature field is anonymous, and no policy restricts it.
+        /// Verifies a form upload's signature and policy, and returns the equivalent PUT request. A form with no signature fields is anonymous and
+        /// has no POST policy.
         /// </summary>
-        /// <param name="request">The request that carries the form.</param>
-        /// <param name="form">The form up to its file.</param>
-        /// <exception cref="S3Exception">The form is refused.</exception>
+        /// <param name="form">The form, read up to the start of the file.</param>
+        /// <exception cref="S3Exception">The form is invalid or violates its policy.</exception>
         public async ValueTask<VerifiedRequest> VerifyFormAsync(VerifiedRequest request, PostForm form, CancellationToken cancellationToken)
         {
             var caller = await VerifySignerAsync(request, form.Signature, cancellationToken);
-            // A form without a key is no form, whatever its policy says.
+            // Report a missing key before evaluating the policy.
             var put = FormRequest.Of(request.Incoming, form);
             var length = FileLength.Any;
             if (caller is Caller.Account)
@@ -99,8 +95,8 @@ internal sealed partial class VerifiedRequest
             };
         }
 
-        /// <summary>Finds out who signed the policy of a form, and nothing about what it allows.</summary>
-        /// <exception cref="S3Exception">The form is refused.</exception>
+        /// <summary>Verifies the signature of a form's policy without evaluating its conditions.</summary>
+        /// <exception cref="S3Exception">Authentication failed.</exception>
         public async ValueTask<Caller> VerifySignerAsync(VerifiedRequest request, FormSignature form, CancellationToken cancellationToken)
         {
             if (request.Caller is not Caller.Anonymous)
@@ -136,10 +132,8 @@ internal sealed partial class VerifiedRequest
                 : throw new S3Exception(SignatureV4.Mismatch(credential.AccessKey, policy, form.Signature!));
         }
 
-        /// <summary>One of the reads that a request for many objects stands for, with the same sender.</summary>
-        /// <param name="request">The request that names them in its body.</param>
-        /// <param name="bucket">The object's bucket.</param>
-        /// <param name="key">The object's key.</param>
+        /// <summary>Derives a GET request for one object in a multi-object request, with the same caller.</summary>
+        /// <param name="request">The authenticated multi-object request.</param>
         public static VerifiedRequest OfObject(VerifiedRequest request, string? bucket, string? key) => new(
             request.Incoming with { Method = HttpMethods.Get, Query = S3Query.Empty, Bucket = bucket, Key = key, Body = Stream.Null, ContentLength = 0 },
             request.Caller,
@@ -151,7 +145,7 @@ internal sealed partial class VerifiedRequest
         {
             SignedHeaderList.Check(request, claim.SignedHeaders.Span, claim.IsPresigned);
 
-            // What a link's request says of its payload without a signature is refused for that, not for what it says.
+            // Parse after the signed header check so that an unsigned payload header is reported as unsigned, not invalid.
             var declared = payload ?? PayloadDeclaration.OfPresigned(request);
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = _signingKeys.Get(credential, claim.Credential.Date, options.Region, CredentialScope.Service);
@@ -166,7 +160,7 @@ internal sealed partial class VerifiedRequest
             SignatureV2.Check(request, claim, credential.Secret);
             var payload = PayloadDeclaration.OfOther(request, claim.IsPresigned);
 
-            // What is wrong with such a header is told first, as where S3 still knows it: only a good one is told that it is not taken any more.
+            // Verify first so that an invalid SigV2 header gets the same error as in AWS regions that still support it.
             if (!claim.IsPresigned && options.SignatureV2 != SignatureV2Mode.All)
             {
                 throw AuthMechanisms.NotSupported();
@@ -201,7 +195,7 @@ internal sealed partial class VerifiedRequest
             return new VerifiedRequest(request, Caller.Anonymous.Instance, payload.ToMode(), isPresigned: false);
         }
 
-        // A header or a parameter, never two that could be played off against each other; without a signature a token proves nothing.
+        // The token must appear exactly once, in a header or the query, and only on a signed request.
         private static string? FindSessionToken(IncomingRequest request, AuthMechanism mechanism)
         {
             string? token = null;

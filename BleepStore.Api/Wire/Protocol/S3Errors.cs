@@ -1,9 +1,6 @@
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>
-/// The error table: every error the server can answer, once. Codes, statuses and meanings as in
-/// https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
-/// </summary>
+/// <summary>All S3 errors that the server returns. See https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html</summary>
 internal static class S3Errors
 {
     public static readonly S3Error AccessControlListNotSupported = new(400, "AccessControlListNotSupported", "The bucket does not allow ACLs");
@@ -91,7 +88,7 @@ internal static class S3Errors
     public static readonly S3Error UserKeyMustBeSpecified = new(400, "UserKeyMustBeSpecified", "User key must be specified.");
     public static readonly S3Error XAmzContentSHA256Mismatch = new(400, "XAmzContentSHA256Mismatch", "The provided 'x-amz-content-sha256' header does not match what was computed.");
 
-    /// <summary>The 400 that names the argument, as AWS words it.</summary>
+    /// <summary>Creates an InvalidArgument error with the argument's name and value.</summary>
     public static S3Error Argument(string name, string? value, string message)
         => Argument(name, message).With("ArgumentValue", value ?? "");
 

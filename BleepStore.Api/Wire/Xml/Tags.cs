@@ -4,10 +4,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Xml;
 
-/// <summary>Object tags in their two forms, with S3's rules: https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-tagging.html</summary>
+/// <summary>Parses, validates and writes tags: https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-tagging.html</summary>
 internal static class Tags
 {
-    /// <summary>Reads <c>x-amz-tagging</c>: a query string. None for null.</summary>
+    /// <summary>Parses the query-encoded <c>x-amz-tagging</c> header. Returns no tags if it is null.</summary>
     /// <exception cref="S3Exception">InvalidArgument or InvalidTag.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> FromHeader(string? header)
     {
@@ -26,7 +26,7 @@ internal static class Tags
             throw new S3Exception(Malformed(header), e);
         }
 
-        // A second equals sign stands for itself only when it is encoded.
+        // An equals sign in a value must be percent-encoded.
         if (header.Split('&').Any(pair => pair.Count('=') > 1 || pair.StartsWith('='))
             || query.Parameters.DistinctBy(parameter => parameter.Name, StringComparer.Ordinal).Count() < query.Parameters.Length)
         {
@@ -41,7 +41,7 @@ internal static class Tags
     public static ImmutableArray<KeyValuePair<string, string>> FromXml(ReadOnlyMemory<byte> document)
         => CheckObject(ReadSet(XmlNode.Parse(document, "Tagging")));
 
-    /// <summary>Reads the field <c>tagging</c> of a form: the same document, in which S3 takes no notice of what it does not know.</summary>
+    /// <summary>Parses a form's <c>tagging</c> field. As in S3, unknown XML elements are ignored.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> FromForm(ReadOnlyMemory<byte> document)
         => XmlNode.Parse(document) is { Name: "Tagging" } root ? CheckObject([.. (root.Child("TagSet")?.All("Tag") ?? []).Select(ReadTag)]) : [];
@@ -51,7 +51,7 @@ internal static class Tags
     public static ImmutableArray<KeyValuePair<string, string>> OfBucket(XmlNode document)
         => CheckBucket(ReadSet(document));
 
-    /// <summary>Reads the tags that a bucket is made with: they stand in their element without a set around them.</summary>
+    /// <summary>Parses the tags in a CreateBucket request, which have no <c>TagSet</c> wrapper.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> OfNewBucket(XmlNode element) => CheckBucket(Read(element));
 
@@ -77,7 +77,7 @@ internal static class Tags
         writer.End();
     }
 
-    // A document without a set clears the tags, as an empty set does.
+    // A missing TagSet clears the tags, like an empty one.
     private static ImmutableArray<KeyValuePair<string, string>> ReadSet(XmlNode document)
         => document.Allow("TagSet").Child("TagSet") is { } set ? Read(set) : [];
 

@@ -6,16 +6,16 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Xml;
 
-/// <summary>One element of a small request document, read with every dangerous feature of XML off.</summary>
+/// <summary>An element of a small XML request body, parsed with DTDs and external entities disabled.</summary>
 /// <param name="Name">Local name.</param>
-/// <param name="Text">Text directly inside, as sent.</param>
+/// <param name="Text">The element's own text content, untrimmed.</param>
 /// <param name="Children">Child elements in order.</param>
-/// <param name="Type">Value of <c>xsi:type</c>; null where there is none.</param>
+/// <param name="Type">The <c>xsi:type</c> attribute, if present.</param>
 internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode> Children, string? Type)
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    // Characters are not checked, since keys may hold control characters that come as references.
+    // Character checking is disabled because keys may contain references to control characters.
     private static readonly XmlReaderSettings Settings = new()
     {
         DtdProcessing = DtdProcessing.Prohibit,
@@ -27,7 +27,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
     };
 
     /// <summary>Parses a document whose root must be <paramref name="root"/> in S3's namespace or in none.</summary>
-    /// <exception cref="S3Exception">MalformedXML, for whatever is wrong with it.</exception>
+    /// <exception cref="S3Exception">MalformedXML: the document is invalid.</exception>
     public static XmlNode Parse(ReadOnlyMemory<byte> document, string root)
         => Parse(document) is var node && node.Name == root ? node : throw new S3Exception(S3Errors.MalformedXML);
 
@@ -61,7 +61,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
     }
 
     /// <summary>The only child of that name; null when absent.</summary>
-    /// <exception cref="S3Exception">MalformedXML: it stands there twice.</exception>
+    /// <exception cref="S3Exception">MalformedXML: the element appears more than once.</exception>
     public XmlNode? Child(string name)
     {
         XmlNode? found = null;
@@ -79,10 +79,10 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
     /// <summary>The text of the only child of that name; null when absent.</summary>
     public string? ChildText(string name) => Child(name)?.Text;
 
-    /// <summary>The text of a child that must be there, once.</summary>
+    /// <summary>Returns the text of a child that must appear exactly once.</summary>
     public string RequiredText(string name) => ChildText(name) ?? throw new S3Exception(S3Errors.MalformedXML);
 
-    /// <summary>Refuses children that the schema does not know.</summary>
+    /// <summary>Throws MalformedXML if any child has a name that is not listed.</summary>
     public XmlNode Allow(params ReadOnlySpan<string> names)
     {
         foreach (var child in Children)
@@ -111,7 +111,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
             return new XmlNode(name, "", [], type);
         }
 
-        // Built up, not concatenated: comments can cut a text into hundreds of thousands of pieces.
+        // Use a StringBuilder, because comments can split the text into hundreds of thousands of nodes.
         var pieces = new StringBuilder();
 
         while (reader.Read() && reader.NodeType != XmlNodeType.EndElement)
@@ -129,7 +129,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
             }
         }
 
-        // A reference can name half of a surrogate pair, which no key can hold.
+        // A character reference can produce an unpaired surrogate, which is invalid in a key.
         var text = pieces.ToString();
         if (!IsWellFormed(text))
         {
@@ -142,7 +142,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
 
     private static ReadOnlySpan<byte> WithoutMark(ReadOnlySpan<byte> document) => document.StartsWith("\uFEFF"u8) ? document[3..] : document;
 
-    /// <summary>A reader keeps all attributes of a tag at a hundred bytes each, before anybody can look at them; no document here has long tags.</summary>
+    /// <summary>Limits tag length before parsing, because XmlReader buffers all of a tag's attributes at about 100 bytes each.</summary>
     private static void RefuseLongTags(ReadOnlySpan<char> text)
     {
         while (text.IndexOf('<') is var start and >= 0)
