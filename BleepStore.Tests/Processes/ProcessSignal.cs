@@ -19,10 +19,30 @@ internal static partial class ProcessSignal
     public static void Send(int processId, int signal)
     {
         if (SendSignal(processId, signal) == 0)
+        {
+            // kill returns before the signal takes effect, and a thread that is still running could serve one more request.
+            if (signal == Stop && OperatingSystem.IsLinux())
+                SpinWait.SpinUntil(() => IsStopped(processId), TimeSpan.FromSeconds(10));
             return;
+        }
+
         var error = Marshal.GetLastPInvokeError();
         if (error != NoSuchProcess)
             throw new Win32Exception(error, $"kill -{signal} {processId}");
+    }
+
+    private static bool IsStopped(int processId)
+    {
+        try
+        {
+            return Directory.GetDirectories($"/proc/{processId}/task")
+                .Select(thread => File.ReadAllText(Path.Combine(thread, "stat")))
+                .All(stat => stat[stat.LastIndexOf(')') + 2] is 'T' or 'Z');
+        }
+        catch (IOException)
+        {
+            return !Directory.Exists($"/proc/{processId}");
+        }
     }
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
