@@ -17,17 +17,6 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     private bool _tookLarge;
     private Exception? _closed;
 
-    public int Count
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return Waiting;
-            }
-        }
-    }
-
     /// <summary>Queues a command and returns its result after it commits.</summary>
     public Task<TResult> EnqueueAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
     {

@@ -28,17 +28,6 @@ internal sealed class PackTable(bool hasDamage = false)
         }
     }
 
-    public int LiveCount
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _live;
-            }
-        }
-    }
-
     public void Add(PackEntry entry)
     {
         lock (_lock)
