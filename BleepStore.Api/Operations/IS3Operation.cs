@@ -4,20 +4,20 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations;
 
-/// <summary>Carries out one operation for a request that was authenticated and authorised. One instance serves all requests at once.</summary>
+/// <summary>Handles an authenticated, authorized S3 request. A single instance serves all requests concurrently.</summary>
 internal interface IS3Handler
 {
-    /// <summary>Returns the answer, expected errors included; throws <see cref="Wire.Protocol.S3Exception"/> only from parsers and bodies.</summary>
+    /// <summary>Returns the response, including expected errors. Only parsers and body readers throw <see cref="Wire.Protocol.S3Exception"/>.</summary>
     ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken);
 }
 
-/// <summary>A handler that says what it is: to add an operation is to add one such class and its line in <see cref="S3Operations"/>.</summary>
+/// <summary>A handler with an operation definition. To add an operation, implement this interface and list the class in <see cref="S3Operations"/>.</summary>
 internal interface IS3Operation : IS3Handler
 {
     static abstract S3OperationDefinition Definition { get; }
 }
 
-/// <summary>An operation's definition and how its handler is made.</summary>
+/// <summary>Pairs an operation definition with its handler factory.</summary>
 internal sealed record S3Route(S3OperationDefinition Definition, Func<IServiceProvider, IS3Handler> CreateHandler)
 {
     public static S3Route To<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TOperation>()

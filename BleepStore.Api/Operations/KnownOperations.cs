@@ -6,12 +6,12 @@ namespace BleepStore.Api.Operations;
 /// <summary>An operation that AWS documents.</summary>
 /// <param name="Name">The AWS name.</param>
 /// <param name="Method">HTTP method.</param>
-/// <param name="Resource">What the path names.</param>
+/// <param name="Resource">The resource type addressed by the path.</param>
 /// <param name="Query">Query parameters that select it.</param>
 internal sealed record KnownOperation(string Name, string Method, S3Resource Resource, params ImmutableArray<string> Query);
 
 /// <summary>
-/// The operations of S3's general purpose buckets, so that the support table says what is missing too and each of them is answered with 501.
+/// Unimplemented operations on general purpose buckets. They return 501 and appear in the support table. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
 /// </summary>
 internal static class KnownOperations
@@ -19,7 +19,7 @@ internal static class KnownOperations
     private const S3Resource Bucket = S3Resource.Bucket;
     private const S3Resource Object = S3Resource.Object;
 
-    /// <summary>Those that may not be in <see cref="S3Operations"/> yet, in the order of the table.</summary>
+    /// <summary>The operations, in support table order.</summary>
     public static readonly ImmutableArray<KnownOperation> All =
     [
         new("PutBucketReplication", "PUT", Bucket, "replication"),
@@ -58,7 +58,7 @@ internal static class KnownOperations
         new("UpdateObjectEncryption", "PUT", Object, "encryption"),
     ];
 
-    /// <summary>True for what no subresource tells apart: such a request is of an operation that AWS has, not of a method it refuses.</summary>
+    /// <summary>Checks whether a known operation uses this method without a subresource, making the request unimplemented rather than invalid.</summary>
     public static bool IsWithoutSubresource(string method, S3Resource resource)
         => All.Any(operation => operation.Query.IsEmpty && operation.Method == method && operation.Resource == resource);
 }

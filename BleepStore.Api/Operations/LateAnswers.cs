@@ -4,18 +4,18 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Operations;
 
-/// <summary>Starts work whose answer may take long; whatever it throws becomes an error answer, in the head or late in a 200 body.</summary>
+/// <summary>Runs long operations and converts exceptions to S3 errors. If the 200 status has already been sent, the error goes in the response body.</summary>
 internal sealed partial class LateAnswers(ReadDamage damage, ILogger<LateAnswers> logger)
 {
     /// <summary>Starts <paramref name="work"/>.</summary>
-    /// <param name="requestId">The request.</param>
-    /// <param name="bucket">Bucket of the object that the work reads.</param>
-    /// <param name="key">Its key.</param>
-    /// <param name="reads">The bytes that the work reads. What it looks up beyond the records that it was given needs a reader of its own.</param>
-    /// <param name="work">What takes long.</param>
+    /// <param name="requestId">The request ID, for logging.</param>
+    /// <param name="bucket">The bucket of the object being read.</param>
+    /// <param name="key">The key of the object being read.</param>
+    /// <param name="reads">The content to protect from garbage collection. Reading any other content requires a separate reader registration.</param>
+    /// <param name="work">The long-running operation.</param>
     public S3Response Answer(string requestId, string bucket, string key, HeldContent reads, Func<Task<S3Response>> work)
     {
-        // Reads and writes of local files complete synchronously: on this thread the work could be over before anybody began to wait for it.
+        // Local file I/O completes synchronously, so running inline could block this thread for the whole operation.
         return S3Response.OfLate(Task.Run(() => RunAsync(requestId, bucket, key, work)), reads);
     }
 
@@ -40,7 +40,7 @@ internal sealed partial class LateAnswers(ReadDamage damage, ILogger<LateAnswers
 
     private static partial class Log
     {
-        [LoggerMessage(1004, LogLevel.Error, "Request {RequestId}: failed late with {Code}")]
+        [LoggerMessage(1004, LogLevel.Error, "Request {RequestId}: deferred operation failed with {Code}")]
         public static partial void Failed(ILogger logger, string requestId, string code, Exception exception);
     }
 }

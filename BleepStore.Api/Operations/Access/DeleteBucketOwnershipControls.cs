@@ -9,7 +9,7 @@ internal sealed class DeleteBucketOwnershipControls(BucketConfigurations configu
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucketOwnershipControls", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Makes the objects of a bucket their writers' again.",
+        Summary = "Deletes a bucket's ownership controls. New objects are then owned by the uploader.",
         Query = ["ownershipControls"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

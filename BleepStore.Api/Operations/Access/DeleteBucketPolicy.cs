@@ -10,7 +10,7 @@ internal sealed class DeleteBucketPolicy(BucketConfigurations configurations) : 
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucketPolicy", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Removes the policy of a bucket; an absent one is no error.",
+        Summary = "Deletes a bucket policy. Succeeds if the bucket has no policy.",
         Query = ["policy"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

@@ -9,7 +9,7 @@ internal sealed class DeletePublicAccessBlock(BucketConfigurations configuration
 {
     public static S3OperationDefinition Definition { get; } = new("DeletePublicAccessBlock", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Lifts what a bucket does against being public.",
+        Summary = "Deletes a bucket's Block Public Access settings.",
         Query = ["publicAccessBlock"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

@@ -9,7 +9,7 @@ internal sealed class GetBucketOwnershipControls : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketOwnershipControls", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows whose the objects of a bucket are.",
+        Summary = "Returns a bucket's Object Ownership setting.",
         Query = ["ownershipControls"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("OwnershipControls"),

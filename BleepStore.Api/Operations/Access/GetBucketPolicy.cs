@@ -11,7 +11,7 @@ internal sealed class GetBucketPolicy(PrincipalBinding binding) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketPolicy", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows the policy of a bucket as it was sent, but for principals that are gone.",
+        Summary = "Returns a bucket policy. Deleted principals appear as unique IDs.",
         Query = ["policy"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Json,

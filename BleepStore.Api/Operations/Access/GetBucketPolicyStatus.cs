@@ -11,7 +11,7 @@ internal sealed class GetBucketPolicyStatus : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketPolicyStatus", "GET", S3Resource.Bucket)
     {
-        Summary = "Tells whether a bucket is public by its policy or its access control list.",
+        Summary = "Reports whether a bucket's policy or ACL makes it public.",
         Query = ["policyStatus"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("PolicyStatus"),

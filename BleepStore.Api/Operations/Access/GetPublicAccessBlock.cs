@@ -9,7 +9,7 @@ internal sealed class GetPublicAccessBlock : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetPublicAccessBlock", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows what a bucket does against being public.",
+        Summary = "Returns a bucket's Block Public Access settings.",
         Query = ["publicAccessBlock"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("PublicAccessBlockConfiguration"),

@@ -11,7 +11,7 @@ internal sealed class PutBucketOwnershipControls(BucketConfigurations configurat
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketOwnershipControls", "PUT", S3Resource.Bucket)
     {
-        Summary = "Decides whose the objects of a bucket are.",
+        Summary = "Sets a bucket's Object Ownership setting.",
         Query = ["ownershipControls"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("OwnershipControls"),

@@ -69,7 +69,7 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
         return await configurations.SetAsync(request, BucketAccess.PolicyName, kept, cancellationToken) is { } failed ? failed : S3Response.NoContent();
     }
 
-    // The root of the account is never shut out.
+    // The account root can never be locked out.
     private static bool ShutsOut(S3Request request, PolicyDocument policy)
     {
         if (request.Caller is Caller.Account { HasAccountRights: true } || string.Equals(request.Header(ConfirmHeader), "true", StringComparison.OrdinalIgnoreCase))

@@ -10,7 +10,7 @@ internal sealed class PutPublicAccessBlock(BucketConfigurations configurations) 
 {
     public static S3OperationDefinition Definition { get; } = new("PutPublicAccessBlock", "PUT", S3Resource.Bucket)
     {
-        Summary = "Replaces what a bucket does against being public.",
+        Summary = "Replaces a bucket's Block Public Access settings.",
         Query = ["publicAccessBlock"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("PublicAccessBlockConfiguration"),

@@ -4,7 +4,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.Buckets;
 
-/// <summary>The opaque token that continues a listing after a name.</summary>
+/// <summary>Encodes a listing position as an opaque token.</summary>
 internal static class ContinuationToken
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -12,7 +12,7 @@ internal static class ContinuationToken
     public static string Encode(string after) => "1" + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(after));
 
     /// <summary>The name to continue after.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: not a token of ours.</exception>
+    /// <exception cref="S3Exception">InvalidArgument: the token is malformed.</exception>
     public static string Decode(string token)
     {
         try
@@ -30,6 +30,6 @@ internal static class ContinuationToken
         throw new S3Exception(Incorrect);
     }
 
-    /// <summary>The answer to a token of nobody's; S3 names the argument and keeps its value to itself.</summary>
+    /// <summary>The error for a malformed token. S3 includes the argument name but omits its value.</summary>
     private static S3Error Incorrect { get; } = S3Errors.InvalidArgument.Because("The continuation token provided is incorrect").With("ArgumentName", "continuation-token");
 }

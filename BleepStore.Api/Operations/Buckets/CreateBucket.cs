@@ -20,7 +20,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
 
     public static S3OperationDefinition Definition { get; } = new("CreateBucket", "PUT", S3Resource.Bucket)
     {
-        Summary = "Makes a bucket of the caller's.",
+        Summary = "Creates a bucket owned by the caller's account.",
         OptionalHeaders =
         [
             "x-amz-acl", "x-amz-grant-read", "x-amz-grant-write", "x-amz-grant-read-acp", "x-amz-grant-write-acp", "x-amz-grant-full-control", LockHeader,
@@ -87,7 +87,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         var outcome = await metadata.ExecuteAsync(new Commands.CreateBucket { Time = time.GetUtcNow(), Bucket = bucket, Event = request.Event }, cancellationToken);
         if (outcome.Status == Commands.WriteStatus.BucketExists && outcome.OwnerId == request.CallerId)
         {
-            // Only the oldest region answers its owner's second attempt with success.
+            // Re-creating a bucket that the caller already owns succeeds only in us-east-1.
             return region.Name == ClassicRegion
                 ? await RecreateAsync(request, bucket, isListGiven: given is not null, cancellationToken)
                 : S3Errors.BucketAlreadyOwnedByYou.With("BucketName", name);
@@ -96,12 +96,12 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         return OutcomeErrors.Map(outcome, request) is { } error ? error : Created(name);
     }
 
-    /// <summary>The bucket stays as it is but for its access control list, which becomes the one of this request, as AWS documents.</summary>
+    /// <summary>Resets the existing bucket's ACL to the requested ACL, as AWS documents. Other settings are unchanged.</summary>
     private async ValueTask<S3Response> RecreateAsync(S3Request request, BucketRecord bucket, bool isListGiven, CancellationToken cancellationToken)
     {
         if (await metadata.FindBucketAsync(bucket.Name, cancellationToken) is { } existing && existing.OwnerId == bucket.OwnerId)
         {
-            // A success would say that it has the lock, or the tags, that were asked for.
+            // Success would wrongly imply that the requested Object Lock setting or tags were applied.
             var tagging = BucketTagging.Document.Name;
             if ((bucket.ObjectLockEnabled && !existing.ObjectLockEnabled)
                 || (bucket.Configurations.GetValueOrDefault(tagging) is { } tags && tags != existing.Configurations.GetValueOrDefault(tagging)))
@@ -109,7 +109,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
                 return S3Errors.BucketAlreadyOwnedByYou.With("BucketName", bucket.Name);
             }
 
-            // To create it again is no way around what PutBucketAcl takes, and what the bucket says of lists.
+            // Re-creating a bucket must not bypass the PutBucketAcl permission or the bucket's ACL restrictions.
             if (isListGiven && !await authorizer.IsAllowedAsync(
                 request.Verified, Definition, Demand.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming), existing, cancellationToken))
             {
@@ -121,7 +121,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
                 AclLimits.Check(request, existing, bucket.Acl);
             }
 
-            // A bucket that went away meanwhile has no list to set; it did exist when it was created again.
+            // Ignore a concurrent deletion: the bucket existed when the create command ran.
             await metadata.ExecuteAsync(
                 new Commands.SetBucketAcl { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = existing.BucketId, Acl = bucket.Acl }, cancellationToken);
         }
@@ -144,7 +144,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
             : throw new S3Exception(S3Errors.Argument(OwnershipHeader, $"Invalid {OwnershipHeader} header: {name}")),
     };
 
-    // Location and Bucket describe directory buckets, which are not there.
+    // Location and Bucket apply to directory buckets, which are not supported.
     private static XmlNode? ReadConfiguration(ReadOnlyMemory<byte> document)
     {
         if (document.IsEmpty)

@@ -11,7 +11,7 @@ internal sealed class DeleteBucket(IMetadataStore metadata, TimeProvider time) :
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucket", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Removes an empty bucket; its open uploads are aborted.",
+        Summary = "Deletes an empty bucket and aborts its in-progress multipart uploads.",
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,
         Event = EventTypes.BucketDeleted,

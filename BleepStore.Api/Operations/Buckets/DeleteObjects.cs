@@ -18,7 +18,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteObjects", "POST", S3Resource.Bucket)
     {
-        Summary = "Removes up to 1,000 objects or versions, each on its own.",
+        Summary = "Deletes up to 1,000 objects or versions. Each deletion succeeds or fails independently.",
         Query = ["delete"],
         OptionalHeaders = [.. ObjectHeaders.Integrity, GovernanceBypass.Header, "x-amz-expected-bucket-owner"],
         RequestBody = S3Body.Xml("Delete"),
@@ -46,7 +46,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
             return S3Errors.MalformedXML;
         }
 
-        // Read before anything is deleted: a document that is refused must have had no effect.
+        // Finish parsing before deleting so that a rejected request has no effect.
         var bypasses = GovernanceBypass.IsGiven(request);
         var isQuiet = document.ChildText("Quiet")?.Trim() == "true";
         var accepted = await AcceptAsync(request, entries, bypasses, cancellationToken);
@@ -73,7 +73,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         return Answer(entries, isQuiet);
     }
 
-    /// <summary>The entries that may be tried; the others learn why not.</summary>
+    /// <summary>Returns the valid, authorized entries and records an error on the rest.</summary>
     private async ValueTask<ImmutableArray<Entry>> AcceptAsync(
         S3Request request, ImmutableArray<Entry> entries, bool bypasses, CancellationToken cancellationToken)
     {
@@ -89,7 +89,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
             else if (entry.VersionId is { } versionId && !ObjectVersions.IsWellFormed(versionId)
                 && await metadata.FindVersionAsync(request.Bucket.BucketId, entry.Key, versionId, cancellationToken) is null)
             {
-                // Unlike a single delete, which takes such an id for a bad argument.
+                // DeleteObject differs: it returns InvalidArgument for a malformed version ID.
                 entry.Refusal = S3Errors.NoSuchVersion;
             }
             else
@@ -133,7 +133,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
             writer.End();
         });
 
-    /// <summary>One key of the document and what became of it. By reference, so that a key listed twice has two answers.</summary>
+    /// <summary>A requested deletion and its result. Uses reference equality so that duplicate keys get separate results.</summary>
     private sealed class Entry(string key, string? versionId, string? ifMatch, S3Error? refusal)
     {
         public string Key { get; } = key;
@@ -149,7 +149,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         /// <summary>Account that must own the object; null for any.</summary>
         public string? OnlyOf { get; set; }
 
-        /// <summary>Why it is not deleted; null while nothing speaks against it.</summary>
+        /// <summary>The error for this entry, or null if it has not failed.</summary>
         public S3Error? Refusal { get; set; } = refusal;
 
         public Commands.WriteOutcome? Outcome { get; set; }

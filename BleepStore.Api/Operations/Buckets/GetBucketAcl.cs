@@ -11,7 +11,7 @@ internal sealed class GetBucketAcl(IMetadataStore metadata) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketAcl", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows who may do what with a bucket.",
+        Summary = "Returns a bucket's ACL.",
         Query = ["acl"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("AccessControlPolicy"),

@@ -8,7 +8,7 @@ internal sealed class GetBucketLocation : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketLocation", "GET", S3Resource.Bucket)
     {
-        Summary = "Names the bucket's region; empty for us-east-1.",
+        Summary = "Returns a bucket's region, or an empty value for us-east-1.",
         Query = ["location"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("LocationConstraint"),

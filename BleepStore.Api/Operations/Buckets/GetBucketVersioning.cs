@@ -9,7 +9,7 @@ internal sealed class GetBucketVersioning : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketVersioning", "GET", S3Resource.Bucket)
     {
-        Summary = "Tells whether a bucket keeps versions of its objects; empty where it never did.",
+        Summary = "Returns a bucket's versioning state, which is empty if versioning was never configured.",
         Query = ["versioning"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("VersioningConfiguration"),

@@ -9,7 +9,7 @@ internal sealed class GetObjectLockConfiguration : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetObjectLockConfiguration", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows how a bucket retains new versions of objects.",
+        Summary = "Returns a bucket's Object Lock configuration.",
         Query = ["object-lock"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ObjectLockConfiguration"),

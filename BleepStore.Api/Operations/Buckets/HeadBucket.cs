@@ -9,7 +9,7 @@ internal sealed class HeadBucket : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("HeadBucket", "HEAD", S3Resource.Bucket)
     {
-        Summary = "Tells whether a bucket exists and the caller may use it.",
+        Summary = "Checks that a bucket exists and that the caller can access it.",
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         Errors = [S3Errors.NoSuchBucket],
         Demands = request => [Demand.OnBucket("s3:ListBucket", AclPermission.Read, request)],

@@ -15,7 +15,7 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingTurns t
 
     public static S3OperationDefinition Definition { get; } = new("ListObjectVersions", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists all versions and delete markers in the order of their keys, newest first within a key.",
+        Summary = "Lists object versions and delete markers in key order, newest first within each key.",
         Query = ["versions"],
         OptionalQuery = ["prefix", "delimiter", "key-marker", VersionIdMarker, "max-keys", "encoding-type"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-optional-object-attributes"],

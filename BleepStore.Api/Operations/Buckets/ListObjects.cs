@@ -8,12 +8,12 @@ namespace BleepStore.Api.Operations.Buckets;
 /// <summary>ListObjects: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjects.html</summary>
 internal sealed class ListObjects(IMetadataStore metadata, ListingTurns turns) : IS3Operation
 {
-    // Ignored, they would let a client page forever. What else list-type says than 2 is this version, as on S3.
+    // Ignoring these V2 parameters would make a client paginate forever. As in S3, any list-type other than 2 selects V1.
     private static readonly (string Parameter, string Name)[] OfVersion2 = [("continuation-token", "continuation-token"), ("start-after", "startAfter")];
 
     public static S3OperationDefinition Definition { get; } = new("ListObjects", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists objects in the order of their keys; version 1, continued by a marker.",
+        Summary = "Lists objects in key order, using a marker for pagination (version 1).",
         OptionalQuery = ["prefix", "delimiter", "marker", "max-keys", "encoding-type", "list-type"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-optional-object-attributes"],
         ResponseBody = S3Body.Xml("ListBucketResult"),
@@ -36,7 +36,7 @@ internal sealed class ListObjects(IMetadataStore metadata, ListingTurns turns) :
         using var turn = await turns.TakeAsync(cancellationToken);
         var page = await listing.ReadPageAsync(metadata, request, marker.Length == 0 ? null : marker, cancellationToken);
 
-        // Whoever is nobody learns of keys, and of no account.
+        // Omit owners for anonymous callers.
         var owners = request.Verified.IsSigned
             ? await ObjectListing.FindOwnersAsync(metadata, page.Objects.Select(record => record.Acl.OwnerId), cancellationToken)
             : null;
@@ -50,7 +50,7 @@ internal sealed class ListObjects(IMetadataStore metadata, ListingTurns turns) :
             listing.WriteParameters(writer);
             writer.Element("IsTruncated", page.NextAfter is not null);
 
-            // Without a delimiter S3 leaves it to the client to take the last key.
+            // Without a delimiter, S3 omits NextMarker and the client continues from the last key.
             writer.Optional("NextMarker", page.NextAfter is { } next && listing.Delimiter.Length > 0 ? listing.Encode(next) : null);
             listing.WriteObjects(writer, page.Objects, owners);
             listing.WriteCommonPrefixes(writer, page.CommonPrefixes);

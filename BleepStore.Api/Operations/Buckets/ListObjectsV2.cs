@@ -10,7 +10,7 @@ internal sealed class ListObjectsV2(IMetadataStore metadata, ListingTurns turns)
 {
     public static S3OperationDefinition Definition { get; } = new("ListObjectsV2", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists objects in the order of their keys; continued by an opaque token.",
+        Summary = "Lists objects in key order, using a continuation token for pagination.",
         Query = ["list-type=2"],
         OptionalQuery = ["prefix", "delimiter", "start-after", "continuation-token", "fetch-owner", "max-keys", "encoding-type"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-optional-object-attributes"],

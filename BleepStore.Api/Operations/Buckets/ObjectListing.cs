@@ -10,7 +10,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Buckets;
 
-/// <summary>The parameters that all listings of a bucket share, and how their entries are written.</summary>
+/// <summary>Parses the parameters and writes the XML shared by bucket listings.</summary>
 internal sealed class ObjectListing
 {
     private readonly string? _encoding;
@@ -29,7 +29,7 @@ internal sealed class ObjectListing
 
     public string Delimiter { get; }
 
-    /// <summary>Entries of a page: what was asked for, 1,000 at most.</summary>
+    /// <summary>The requested page size, capped at 1,000.</summary>
     public int Limit { get; }
 
     /// <summary>Reads prefix, delimiter, encoding and limit.</summary>
@@ -44,14 +44,14 @@ internal sealed class ObjectListing
         return new ObjectListing(query, ReadLimit(query, limitParameter));
     }
 
-    /// <summary>Reads a limit: absent or above 1,000 is 1,000; negative and not a number is refused.</summary>
+    /// <summary>Parses a page size. The default and maximum are 1,000. Negative and non-numeric values are rejected.</summary>
     public static int ReadLimit(S3Query query, string parameter)
     {
         var limit = ReadNumber(query, parameter) ?? S3Limits.MaxListKeys;
         return limit >= 0 ? Math.Min(limit, S3Limits.MaxListKeys) : throw new S3Exception(Negative(query, parameter, limit));
     }
 
-    /// <summary>Reads a number; null where there is none. What is no number is refused here, and one out of its range by who asks, as it was read.</summary>
+    /// <summary>Parses an integer parameter, or returns null if it is absent. The caller validates the range.</summary>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
     public static int? ReadNumber(S3Query query, string parameter)
     {
@@ -67,7 +67,7 @@ internal sealed class ObjectListing
                 : throw new S3Exception(S3Errors.Argument(parameter, text, $"Provided {parameter} not an integer or within integer range"));
     }
 
-    // In the words that S3 has for each listing, with the value as it was read and not as it was sent.
+    // Matches S3's message for each listing type, which reports the parsed value instead of the raw text.
     private static S3Error Negative(S3Query query, string parameter, int limit)
     {
         if (query.Contains("versions"))
@@ -79,12 +79,12 @@ internal sealed class ObjectListing
         return S3Errors.Argument(name, limit.ToString(CultureInfo.InvariantCulture), $"Argument {name} must be an integer between 0 and 2147483647");
     }
 
-    /// <summary>A key as this listing shows it.</summary>
+    /// <summary>URL-encodes a key if the request specified encoding-type.</summary>
     public string Encode(string key) => _encoding is null ? key : PercentEncoding.Encode(key, keepSlash: true);
 
-    /// <summary>Writes delimiter and encoding where they were given.</summary>
-    /// <param name="writer">Where to.</param>
-    /// <param name="withEmptyDelimiter">True for listings that also show one that parts nothing.</param>
+    /// <summary>Writes the delimiter and encoding type if the request specified them.</summary>
+    /// <param name="writer">The response writer.</param>
+    /// <param name="withEmptyDelimiter">Whether to write the delimiter even if it is empty.</param>
     public void WriteParameters(S3XmlWriter writer, bool withEmptyDelimiter = false)
     {
         writer.Optional("Delimiter", Delimiter.Length > 0 || (withEmptyDelimiter && _hasDelimiter) ? Encode(Delimiter) : null);
@@ -126,7 +126,7 @@ internal sealed class ObjectListing
         }
     }
 
-    /// <summary>Display names of the owners of a page; an owner without an account stands for itself.</summary>
+    /// <summary>Looks up owner display names, falling back to the ID for unknown accounts.</summary>
     public static async ValueTask<IReadOnlyDictionary<string, string>> FindOwnersAsync(
         IMetadataStore metadata, IEnumerable<string> ownerIds, CancellationToken cancellationToken)
     {
@@ -139,7 +139,6 @@ internal sealed class ObjectListing
         return names;
     }
 
-    /// <summary>One page of objects.</summary>
     public ValueTask<ObjectPage> ReadPageAsync(IMetadataStore metadata, S3Request request, string? after, CancellationToken cancellationToken)
         => metadata.ListObjectsAsync(request.Bucket.BucketId, new ListQuery(Prefix, Delimiter, after, Limit), cancellationToken);
 }

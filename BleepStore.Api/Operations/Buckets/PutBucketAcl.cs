@@ -13,7 +13,7 @@ internal sealed class PutBucketAcl(IMetadataStore metadata, AclReader acls, Time
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketAcl", "PUT", S3Resource.Bucket)
     {
-        Summary = "Replaces who may do what with a bucket.",
+        Summary = "Replaces a bucket's ACL.",
         Query = ["acl"],
         OptionalHeaders =
         [

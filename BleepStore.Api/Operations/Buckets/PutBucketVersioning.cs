@@ -13,7 +13,7 @@ internal sealed class PutBucketVersioning(IMetadataStore metadata, TimeProvider 
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketVersioning", "PUT", S3Resource.Bucket)
     {
-        Summary = "Makes a bucket keep versions of its objects from now on, or no more of them.",
+        Summary = "Enables or suspends versioning for a bucket.",
         Query = ["versioning"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("VersioningConfiguration"),
@@ -38,7 +38,7 @@ internal sealed class PutBucketVersioning(IMetadataStore metadata, TimeProvider 
         var document = XmlNode.Parse(bytes, "VersioningConfiguration").Allow("Status", "MfaDelete");
         if (document.ChildText("MfaDelete")?.Trim() is { } mfaDelete && mfaDelete != "Disabled")
         {
-            // There are no devices to ask for a code: to accept it would promise a protection that is not there.
+            // MFA is not supported. Accepting this setting would falsely suggest that deletes are protected.
             return mfaDelete == "Enabled" ? S3Errors.NotImplemented.With("Header", "MfaDelete") : S3Errors.MalformedXML;
         }
 

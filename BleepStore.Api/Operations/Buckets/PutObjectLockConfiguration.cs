@@ -13,7 +13,7 @@ internal sealed class PutObjectLockConfiguration(IMetadataStore metadata, TimePr
 {
     public static S3OperationDefinition Definition { get; } = new("PutObjectLockConfiguration", "PUT", S3Resource.Bucket)
     {
-        Summary = "Enables object lock on a bucket with versions, for ever, and says how it retains new versions.",
+        Summary = "Permanently enables Object Lock on a versioned bucket and sets its default retention.",
         Query = ["object-lock"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("ObjectLockConfiguration"),

@@ -9,7 +9,7 @@ internal sealed class DeleteBucketCors(BucketConfigurations configurations) : IS
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucketCors", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Removes the rules for pages of other origins.",
+        Summary = "Deletes a bucket's CORS configuration.",
         Query = ["cors"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

@@ -9,7 +9,7 @@ internal sealed class DeleteBucketEncryption(BucketConfigurations configurations
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucketEncryption", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Removes the default encryption.",
+        Summary = "Deletes a bucket's default encryption configuration.",
         Query = ["encryption"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

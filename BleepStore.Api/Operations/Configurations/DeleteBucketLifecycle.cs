@@ -9,7 +9,7 @@ internal sealed class DeleteBucketLifecycle(BucketConfigurations configurations)
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucketLifecycle", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Removes all lifecycle rules.",
+        Summary = "Deletes a bucket's lifecycle configuration.",
         Query = ["lifecycle"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

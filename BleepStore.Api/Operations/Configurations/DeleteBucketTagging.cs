@@ -9,7 +9,7 @@ internal sealed class DeleteBucketTagging(BucketConfigurations configurations) :
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucketTagging", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Removes all tags of a bucket.",
+        Summary = "Deletes all tags from a bucket.",
         Query = ["tagging"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

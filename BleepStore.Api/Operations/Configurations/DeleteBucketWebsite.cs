@@ -9,7 +9,7 @@ internal sealed class DeleteBucketWebsite(BucketConfigurations configurations) :
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteBucketWebsite", "DELETE", S3Resource.Bucket)
     {
-        Summary = "Ends the website of a bucket.",
+        Summary = "Deletes a bucket's website configuration.",
         Query = ["website"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,

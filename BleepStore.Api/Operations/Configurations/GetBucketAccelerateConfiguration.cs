@@ -9,7 +9,7 @@ internal sealed class GetBucketAccelerateConfiguration : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketAccelerateConfiguration", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows the state of transfer acceleration; empty where it was never set.",
+        Summary = "Returns the Transfer Acceleration state, which is empty if it was never set.",
         Query = ["accelerate"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("AccelerateConfiguration"),

@@ -9,7 +9,7 @@ internal sealed class GetBucketCors : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketCors", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows which pages of other origins may use a bucket.",
+        Summary = "Returns a bucket's CORS configuration.",
         Query = ["cors"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("CORSConfiguration"),

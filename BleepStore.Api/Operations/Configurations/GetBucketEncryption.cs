@@ -10,7 +10,7 @@ internal sealed class GetBucketEncryption(EncryptionSettings settings) : IS3Oper
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketEncryption", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows how objects are encrypted by default; a bucket without a default answers the store's, or 404.",
+        Summary = "Returns a bucket's default encryption, falling back to the server default. Returns 404 if neither is set.",
         Query = ["encryption"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ServerSideEncryptionConfiguration"),

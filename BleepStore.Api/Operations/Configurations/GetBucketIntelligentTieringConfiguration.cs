@@ -8,7 +8,7 @@ internal sealed class GetBucketIntelligentTieringConfiguration : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketIntelligentTieringConfiguration", "GET", S3Resource.Bucket)
     {
-        Summary = "Says that there is no such configuration: none can be set.",
+        Summary = "Returns NoSuchConfiguration because Intelligent-Tiering configurations are not supported.",
         Limitation = "always returns 404",
         Query = ["intelligent-tiering", "id"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],

@@ -8,7 +8,7 @@ internal sealed class GetBucketInventoryConfiguration : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketInventoryConfiguration", "GET", S3Resource.Bucket)
     {
-        Summary = "Says that there is no such configuration: none can be set.",
+        Summary = "Returns NoSuchConfiguration because inventory configurations are not supported.",
         Limitation = "always returns 404",
         Query = ["inventory", "id"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],

@@ -9,7 +9,7 @@ internal sealed class GetBucketLifecycleConfiguration : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketLifecycleConfiguration", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows what becomes of objects by themselves.",
+        Summary = "Returns a bucket's lifecycle configuration.",
         Query = ["lifecycle"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("LifecycleConfiguration"),

@@ -9,7 +9,7 @@ internal sealed class GetBucketLogging : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketLogging", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows where the access log of a bucket goes; empty for nowhere.",
+        Summary = "Returns a bucket's access logging configuration, which is empty if logging is disabled.",
         Query = ["logging"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("BucketLoggingStatus"),

@@ -9,7 +9,7 @@ internal sealed class GetBucketNotificationConfiguration : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketNotificationConfiguration", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows who is told of events; empty for nobody.",
+        Summary = "Returns a bucket's notification configuration, which is empty if notifications are disabled.",
         Query = ["notification"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("NotificationConfiguration"),

@@ -8,7 +8,7 @@ internal sealed class GetBucketReplication : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketReplication", "GET", S3Resource.Bucket)
     {
-        Summary = "Says that a bucket has no replication: none can be set.",
+        Summary = "Returns ReplicationConfigurationNotFoundError because bucket replication is not supported.",
         Limitation = "always returns 404",
         Query = ["replication"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],

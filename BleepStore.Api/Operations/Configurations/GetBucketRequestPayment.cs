@@ -9,7 +9,7 @@ internal sealed class GetBucketRequestPayment : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketRequestPayment", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows who pays for requests.",
+        Summary = "Returns a bucket's Requester Pays setting.",
         Query = ["requestPayment"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("RequestPaymentConfiguration"),

@@ -9,7 +9,7 @@ internal sealed class GetBucketTagging : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketTagging", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows the tags of a bucket.",
+        Summary = "Returns a bucket's tags.",
         Query = ["tagging"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("Tagging"),

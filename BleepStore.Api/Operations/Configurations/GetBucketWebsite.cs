@@ -9,7 +9,7 @@ internal sealed class GetBucketWebsite : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketWebsite", "GET", S3Resource.Bucket)
     {
-        Summary = "Shows how a bucket is served to browsers.",
+        Summary = "Returns a bucket's website configuration.",
         Query = ["website"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("WebsiteConfiguration"),

@@ -8,7 +8,7 @@ internal sealed class ListBucketAnalyticsConfigurations : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("ListBucketAnalyticsConfigurations", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists a bucket's analyses of storage classes, of which there are none: none can be set.",
+        Summary = "Returns an empty list because analytics configurations are not supported.",
         Limitation = "always returns an empty list",
         Query = ["analytics"],
         OptionalQuery = ["continuation-token"],

@@ -8,7 +8,7 @@ internal sealed class ListBucketIntelligentTieringConfigurations : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("ListBucketIntelligentTieringConfigurations", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists a bucket's tiers of archive, of which there are none: none can be set.",
+        Summary = "Returns an empty list because Intelligent-Tiering configurations are not supported.",
         Limitation = "always returns an empty list",
         Query = ["intelligent-tiering"],
         OptionalQuery = ["continuation-token"],

@@ -8,7 +8,7 @@ internal sealed class ListBucketInventoryConfigurations : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("ListBucketInventoryConfigurations", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists a bucket's inventories, of which there are none: none can be set.",
+        Summary = "Returns an empty list because inventory configurations are not supported.",
         Limitation = "always returns an empty list",
         Query = ["inventory"],
         OptionalQuery = ["continuation-token"],

@@ -8,7 +8,7 @@ internal sealed class ListBucketMetricsConfigurations : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("ListBucketMetricsConfigurations", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists a bucket's metrics of requests, of which there are none: none can be set.",
+        Summary = "Returns an empty list because metrics configurations are not supported.",
         Limitation = "always returns an empty list",
         Query = ["metrics"],
         OptionalQuery = ["continuation-token"],

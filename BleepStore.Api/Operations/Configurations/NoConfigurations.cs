@@ -2,7 +2,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.Configurations;
 
-/// <summary>The empty page of configurations that S3 numbers and this server does not let anybody set: asking for them is no fault.</summary>
+/// <summary>Builds the empty list response for unsupported bucket configuration types.</summary>
 internal static class NoConfigurations
 {
     public static S3Response Answer(string root) => S3Response.OfXml(writer =>

@@ -10,7 +10,7 @@ internal sealed class PutBucketAccelerateConfiguration(BucketConfigurations conf
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketAccelerateConfiguration", "PUT", S3Resource.Bucket)
     {
-        Summary = "Sets the state of transfer acceleration, which is kept and shown and changes nothing here.",
+        Summary = "Sets the Transfer Acceleration state. The setting is stored but has no effect.",
         Limitation = "the setting is stored but has no effect",
         Query = ["accelerate"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],

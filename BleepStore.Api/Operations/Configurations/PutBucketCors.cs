@@ -10,7 +10,7 @@ internal sealed class PutBucketCors(BucketConfigurations configurations) : IS3Op
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketCors", "PUT", S3Resource.Bucket)
     {
-        Summary = "Replaces the rules for pages of other origins.",
+        Summary = "Replaces a bucket's CORS configuration.",
         Query = ["cors"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("CORSConfiguration"),

@@ -10,7 +10,7 @@ internal sealed class PutBucketEncryption(BucketConfigurations configurations) :
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketEncryption", "PUT", S3Resource.Bucket)
     {
-        Summary = "Replaces how objects are encrypted by default.",
+        Summary = "Sets a bucket's default encryption.",
         Query = ["encryption"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("ServerSideEncryptionConfiguration"),

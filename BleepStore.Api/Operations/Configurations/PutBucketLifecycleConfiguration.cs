@@ -10,7 +10,7 @@ internal sealed class PutBucketLifecycleConfiguration(BucketConfigurations confi
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketLifecycleConfiguration", "PUT", S3Resource.Bucket)
     {
-        Summary = "Replaces the rules by which objects expire and uploads are aborted; transitions are 501.",
+        Summary = "Replaces a bucket's lifecycle configuration. Transition rules are rejected with 501.",
         Limitation = "transitions return 501",
         Query = ["lifecycle"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", LifecycleConfiguration.MinimumSizeHeader, .. ObjectHeaders.Integrity],

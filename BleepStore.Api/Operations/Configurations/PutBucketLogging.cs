@@ -15,7 +15,7 @@ internal sealed class PutBucketLogging(BucketConfigurations configurations, IMet
 
     public static S3OperationDefinition Definition { get; } = new("PutBucketLogging", "PUT", S3Resource.Bucket)
     {
-        Summary = "Sets where the access log of a bucket goes, or ends it.",
+        Summary = "Configures or disables access logging for a bucket.",
         Query = ["logging"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("BucketLoggingStatus"),
@@ -47,7 +47,7 @@ internal sealed class PutBucketLogging(BucketConfigurations configurations, IMet
             : null;
     }
 
-    // An address names whoever has it now; the document keeps the account.
+    // Store account IDs because email addresses can be reassigned.
     private async ValueTask<LoggingConfiguration> ResolveAsync(LoggingConfiguration logging, CancellationToken cancellationToken)
     {
         var grants = ImmutableArray.CreateBuilder<LogGrant>(logging.TargetGrants.Length);

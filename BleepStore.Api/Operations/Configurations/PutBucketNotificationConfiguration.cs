@@ -12,7 +12,7 @@ internal sealed class PutBucketNotificationConfiguration(BucketConfigurations co
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketNotificationConfiguration", "PUT", S3Resource.Bucket)
     {
-        Summary = "Sets who is told of events.",
+        Summary = "Replaces a bucket's notification configuration.",
         Limitation = "destinations must be listed in queue.targets",
         Query = ["notification"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-skip-destination-validation", .. ObjectHeaders.Integrity],

@@ -10,7 +10,7 @@ internal sealed class PutBucketRequestPayment(BucketConfigurations configuration
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketRequestPayment", "PUT", S3Resource.Bucket)
     {
-        Summary = "Sets who pays for requests: what others ask of a bucket whose requesters pay must say that they do.",
+        Summary = "Enables or disables Requester Pays. When it is enabled, other accounts must send x-amz-request-payer.",
         Query = ["requestPayment"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("RequestPaymentConfiguration"),

@@ -10,7 +10,7 @@ internal sealed class PutBucketTagging(BucketConfigurations configurations) : IS
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketTagging", "PUT", S3Resource.Bucket)
     {
-        Summary = "Replaces the tags of a bucket; none leave it without a set.",
+        Summary = "Replaces a bucket's tags. An empty list deletes the tag set.",
         Query = ["tagging"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("Tagging"),

@@ -10,7 +10,7 @@ internal sealed class PutBucketWebsite(BucketConfigurations configurations) : IS
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketWebsite", "PUT", S3Resource.Bucket)
     {
-        Summary = "Replaces how a bucket is served to browsers.",
+        Summary = "Replaces a bucket's website configuration.",
         Query = ["website"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("WebsiteConfiguration"),

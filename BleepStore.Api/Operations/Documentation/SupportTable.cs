@@ -4,13 +4,13 @@ using BleepStore.Api.Requests;
 
 namespace BleepStore.Api.Operations.Documentation;
 
-/// <summary>Renders the table of what is supported from the definitions, so that it cannot promise what is not there.</summary>
+/// <summary>Generates the support table from the operation definitions so that it always matches the implementation.</summary>
 internal static class SupportTable
 {
-    /// <summary>The Markdown of all operations: those that exist, then those of AWS that are answered with 501.</summary>
-    /// <param name="operations">Those that exist.</param>
-    /// <param name="known">Those of AWS.</param>
-    /// <param name="tests">What shows, by its tests, the operation of that name.</param>
+    /// <summary>Renders a Markdown table of implemented operations, followed by those that return 501.</summary>
+    /// <param name="operations">The implemented operations.</param>
+    /// <param name="known">Other operations documented by AWS.</param>
+    /// <param name="tests">Returns the Tests column for an operation name.</param>
     public static string Render(IEnumerable<S3OperationDefinition> operations, IEnumerable<KnownOperation> known, Func<string, string> tests)
     {
         var existing = operations.ToImmutableArray();

@@ -4,12 +4,12 @@ using BleepStore.Api.Requests;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Decides whether the tags of a copy's source may go along. A copy that takes them reads them and sets them, and neither is to be had by copying for
-/// whoever may not do it otherwise. See https://repost.aws/knowledge-center/s3-troubleshoot-copy-between-buckets
+/// Authorizes copying an object's tags, so that CopyObject cannot bypass tagging permissions. See
+/// https://repost.aws/knowledge-center/s3-troubleshoot-copy-between-buckets
 /// </summary>
 internal sealed class CopiedTags(Authorizer authorizer)
 {
-    /// <summary>True where there are none, or the caller may read them there and set them here.</summary>
+    /// <summary>Returns true if the source has no tags, or if the caller can read them and tag the destination.</summary>
     public ValueTask<bool> MayGoAlongAsync(S3Request request, CancellationToken cancellationToken)
         => request.SourceObject is not { Tags.IsEmpty: false } ? ValueTask.FromResult(true) : MayReadAndSetAsync(request, cancellationToken);
 

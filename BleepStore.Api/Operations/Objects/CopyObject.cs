@@ -22,7 +22,7 @@ internal sealed class CopyObject(
 {
     public static S3OperationDefinition Definition { get; } = new("CopyObject", "PUT", S3Resource.Object)
     {
-        Summary = "Makes an object of the bytes of another.",
+        Summary = "Creates a copy of an object.",
         Header = CopySource.Header,
         OptionalHeaders =
         [
@@ -52,7 +52,7 @@ internal sealed class CopyObject(
             return refusal;
         }
 
-        var source = request.SourceObject ?? throw new InvalidOperationException("A missing source was refused before.");
+        var source = request.SourceObject ?? throw new InvalidOperationException("The copy source is missing after validation.");
         if (source.Size > S3Limits.MaxCopyBytes)
         {
             return S3Errors.InvalidRequest.Because(
@@ -102,7 +102,7 @@ internal sealed class CopyObject(
             => (await CopyAsync(request, source, draft, algorithm, condition, new CopyKeys(decryption?.Key, encryption?.Key), cancellationToken)).WithNewEncryption(encryption));
     }
 
-    /// <summary>True unless an older version is to become the current one again.</summary>
+    /// <summary>Checks whether the source is the current version. Copying an older version to the same key restores it.</summary>
     private async ValueTask<bool> IsCurrentAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
         => request.Bucket.Versioning == VersioningState.Unversioned
             || await metadata.FindObjectAsync(request.Bucket.BucketId, request.Key, cancellationToken) is { } current && current.Order == source.Order;

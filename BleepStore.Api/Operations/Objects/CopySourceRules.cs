@@ -8,10 +8,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Objects;
 
-/// <summary>What CopyObject and UploadPartCopy demand of their source.</summary>
+/// <summary>Validates the source of CopyObject and UploadPartCopy requests.</summary>
 internal static class CopySourceRules
 {
-    /// <summary>Null when the source is there, in the wanted version, and its conditions hold.</summary>
+    /// <summary>Returns an error if the source version is missing or a precondition fails; otherwise, null.</summary>
     public static S3Error? Refusal(S3Request request, CopySource from, TimeProvider time)
         => request.SourceObject is { } source ? ReadConditions.DecideCopy(request.Header, source, time)
             : from.VersionId is null ? S3Errors.NoSuchKey.With("Key", from.Key)
@@ -19,7 +19,7 @@ internal static class CopySourceRules
             : S3Errors.InvalidRequest.Because("The source of a copy request may not specifically refer to a delete marker by version id.");
 }
 
-/// <summary>The document that CopyObject and UploadPartCopy answer with.</summary>
+/// <summary>Writes the response body for CopyObject and UploadPartCopy.</summary>
 internal static class CopyResult
 {
     public static void Write(S3XmlWriter writer, CopiedContent content, DateTimeOffset lastModified)
@@ -30,7 +30,7 @@ internal static class CopyResult
         writer.End();
     }
 
-    /// <summary>Of a part clients are told the checksum that its upload names, which has no type of its own.</summary>
+    /// <summary>Writes a CopyPartResult with the checksum selected for the upload. Parts have no checksum type.</summary>
     public static void WritePart(S3XmlWriter writer, PartRecord part, DateTimeOffset lastModified)
     {
         Start(writer, "CopyPartResult", part.ETag, lastModified);

@@ -14,7 +14,7 @@ internal sealed class DeleteObject(IMetadataStore metadata, TimeProvider time) :
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteObject", "DELETE", S3Resource.Object)
     {
-        Summary = "Removes an object or one version of it; in a bucket with versions a delete marker hides the object. An absent one is no error.",
+        Summary = "Deletes an object or version, or adds a delete marker in a versioned bucket. Succeeds if the object does not exist.",
         OptionalQuery = ["versionId"],
         OptionalHeaders = [.. WriteConditions.OfDelete, GovernanceBypass.Header, "x-amz-expected-bucket-owner"],
         SuccessStatus = 204,
@@ -31,7 +31,7 @@ internal sealed class DeleteObject(IMetadataStore metadata, TimeProvider time) :
         ObjectHeaders.RefuseUnsupported(request);
         var versionId = request.Query[ObjectVersions.Parameter];
 
-        // To delete a version that never was is no error, as with keys; to name what no version could be called is one.
+        // Deleting a nonexistent version succeeds, but a malformed version ID is an error.
         if (versionId is not null && !ObjectVersions.IsWellFormed(versionId)
             && await metadata.FindVersionAsync(request.Bucket.BucketId, request.Key, versionId, cancellationToken) is null)
         {

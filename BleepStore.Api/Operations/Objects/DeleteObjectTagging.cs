@@ -10,7 +10,7 @@ internal sealed class DeleteObjectTagging(IMetadataStore metadata, TimeProvider 
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteObjectTagging", "DELETE", S3Resource.Object)
     {
-        Summary = "Removes all tags of an object.",
+        Summary = "Deletes all tags from an object.",
         Query = ["tagging"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
@@ -22,7 +22,7 @@ internal sealed class DeleteObjectTagging(IMetadataStore metadata, TimeProvider 
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        // Who may only list passes where there is no object, and must not reach one that is made while the body comes.
+        // A caller with only list permission is authorized if the key is missing. Stop here so that it cannot modify a concurrently created object.
         if (request.Object is not { } record)
         {
             return ObjectVersions.Missing(request, isMarkerRefused: true);

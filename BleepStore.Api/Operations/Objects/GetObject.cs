@@ -9,7 +9,7 @@ internal sealed class GetObject(ObjectRead read) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetObject", "GET", S3Resource.Object)
     {
-        Summary = "Reads an object, one range or one part of it; every byte is verified before it is sent.",
+        Summary = "Downloads an object, byte range or part. Data is verified before it is sent.",
         OptionalQuery = ObjectRead.OptionalQuery,
         OptionalHeaders = ObjectRead.OptionalHeaders,
         ResponseBody = S3Body.Bytes,

@@ -11,7 +11,7 @@ internal sealed class GetObjectAcl(IMetadataStore metadata) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetObjectAcl", "GET", S3Resource.Object)
     {
-        Summary = "Shows who may do what with an object.",
+        Summary = "Returns an object's ACL.",
         Query = ["acl"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],

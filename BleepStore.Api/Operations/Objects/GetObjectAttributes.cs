@@ -21,7 +21,7 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
 
     public static S3OperationDefinition Definition { get; } = new("GetObjectAttributes", "GET", S3Resource.Object)
     {
-        Summary = "Tells those attributes of an object, and of its parts, that are asked for.",
+        Summary = "Returns the requested attributes of an object and its parts.",
         Query = ["attributes"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = [AttributesHeader, MaxPartsHeader, MarkerHeader, .. EncryptionHeaders.OfCustomerKey, "x-amz-expected-bucket-owner"],
@@ -37,7 +37,7 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         var wanted = ReadAttributes(request);
-        // AWS takes no notice of a limit that it cannot read.
+        // AWS ignores a malformed limit.
         var limit = S3Number.TryParse(request.Header(MaxPartsHeader), out int asked) ? Math.Min(asked, S3Limits.MaxListKeys) : S3Limits.MaxListKeys;
         var marker = ReadNumber(request, MarkerHeader, absent: 0);
         if (request.Object is not { } record)
@@ -55,14 +55,14 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
             writer.StartS3("GetObjectAttributesResponse");
             if (wanted.Contains("ETag"))
             {
-                // Without quotes, unlike everywhere else.
+                // Unlike other responses, this one does not quote the ETag.
                 writer.Element("ETag", record.ETag);
             }
 
             if (wanted.Contains("Checksum") && record.Checksum is { } checksum)
             {
                 writer.Start("Checksum");
-                // Without the number of parts, which other answers put behind a composite one.
+                // Omit the part count suffix that other responses append to composite checksums.
                 writer.Element("Checksum" + Name(checksum), Convert.ToBase64String(checksum.Value.Span));
                 writer.Element("ChecksumType", ((ChecksumType)checksum.Type).Name());
                 writer.End();
@@ -102,7 +102,7 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
             writer.Start("Part");
             writer.Element("PartNumber", part.PartNumber);
             writer.Element("Size", part.Size);
-            // Parts were sent with whatever checksum where the upload named none; theirs is not the object's.
+            // If the upload specified no algorithm, a part's checksum may use a different algorithm from the object's.
             if (part.Checksum is { } checksum && checksum.Algorithm == record.Checksum?.Algorithm)
             {
                 writer.Element("Checksum" + Name(checksum), Convert.ToBase64String(checksum.Value.Span));

@@ -11,7 +11,7 @@ internal sealed class GetObjectLegalHold : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetObjectLegalHold", "GET", S3Resource.Object)
     {
-        Summary = "Shows whether a version of an object is held.",
+        Summary = "Returns the legal hold status of an object version.",
         Query = ["legal-hold"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],

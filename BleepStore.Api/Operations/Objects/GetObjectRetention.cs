@@ -11,7 +11,7 @@ internal sealed class GetObjectRetention : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetObjectRetention", "GET", S3Resource.Object)
     {
-        Summary = "Shows until when a version of an object is retained.",
+        Summary = "Returns the retention settings of an object version.",
         Query = ["retention"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],

@@ -9,7 +9,7 @@ internal sealed class GetObjectTagging : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetObjectTagging", "GET", S3Resource.Object)
     {
-        Summary = "Shows the tags of an object; none is an empty set.",
+        Summary = "Returns an object's tag set, which may be empty.",
         Query = ["tagging"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
@@ -18,7 +18,7 @@ internal sealed class GetObjectTagging : IS3Operation
         Demands = request => [Demand(request)],
     };
 
-    /// <summary>The right to read the tags of the object, or of the version, that a request names.</summary>
+    /// <summary>The permission required to read the tags of the requested object or version.</summary>
     public static Demand Demand(IncomingRequest request)
         => Requests.Demand.OnObjectVersion("s3:GetObjectTagging", "s3:GetObjectVersionTagging", permission: null, request);
 

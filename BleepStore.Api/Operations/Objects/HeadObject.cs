@@ -9,7 +9,7 @@ internal sealed class HeadObject(ObjectRead read) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("HeadObject", "HEAD", S3Resource.Object)
     {
-        Summary = "Tells everything about an object but its bytes.",
+        Summary = "Returns an object's metadata without its content.",
         OptionalQuery = ObjectRead.OptionalQuery,
         OptionalHeaders = ObjectRead.OptionalHeaders,
         Errors = [S3Errors.InvalidPartNumber, S3Errors.InvalidRange, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.NotModified, S3Errors.PreconditionFailed],

@@ -5,8 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Keeps out of answers what would break them: a stored or requested header value with a line break would let a client write the headers that
-/// others receive. Percent-encoded in a presigned URL, such values get past the server's own parser.
+/// Validates text used in response headers to prevent header injection. Line breaks can bypass the HTTP parser when they are percent-encoded in a
+/// presigned URL.
 /// </summary>
 internal static class HeaderText
 {
@@ -14,16 +14,16 @@ internal static class HeaderText
         "!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
 
     /// <summary>The header's value, null when absent or empty.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: it holds control characters.</exception>
+    /// <exception cref="S3Exception">InvalidArgument: the value contains control characters.</exception>
     public static string? Read(S3Request request, string name)
         => request.Header(name) is { Length: > 0 } value ? Check(name, value) : null;
 
-    /// <summary>The query parameter's value, null when absent or empty, where it is to become a header of the answer.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: it holds control characters.</exception>
+    /// <summary>Reads a query parameter for use as a response header. Returns null if it is absent or empty.</summary>
+    /// <exception cref="S3Exception">InvalidArgument: the value contains control characters.</exception>
     public static string? ReadQuery(S3Request request, string name)
         => request.Query[name] is { Length: > 0 } value ? Check(name, value) : null;
 
-    /// <summary>The value, when an answer can carry that name and value.</summary>
+    /// <summary>Validates a header name and value, and returns the value.</summary>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
     public static string Check(string name, string value)
     {
@@ -39,7 +39,7 @@ internal static class HeaderText
         return value;
     }
 
-    /// <summary>The name, when an answer can carry it.</summary>
+    /// <summary>Validates and returns a header name.</summary>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
     public static string CheckName(string name, string value)
         => name.Length > 0 && !name.AsSpan().ContainsAnyExcept(TokenCharacters)

@@ -11,12 +11,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Objects;
 
-/// <summary>The headers that describe an object: read from a write, given back on a read.</summary>
+/// <summary>Parses object metadata from request headers and writes it to response headers.</summary>
 internal static class ObjectHeaders
 {
     private const string MetadataPrefix = "x-amz-meta-";
 
-    /// <summary>Headers a write stores with the object, for the API document.</summary>
+    /// <summary>Headers stored with the object, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> Stored =
     [
         "Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Cache-Control", "Expires", "x-amz-acl", "x-amz-grant-read",
@@ -24,25 +24,25 @@ internal static class ObjectHeaders
         "x-amz-expected-bucket-owner", .. LockHeaders.All,
     ];
 
-    /// <summary>Headers that carry or announce integrity values, for the API document.</summary>
+    /// <summary>Payload integrity headers, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> Integrity =
     [
         "Content-MD5", "x-amz-content-sha256", "x-amz-decoded-content-length", "x-amz-trailer", "x-amz-sdk-checksum-algorithm",
         .. ChecksumAlgorithms.HeaderNames,
     ];
 
-    /// <summary>Classes whose objects S3 serves at once; archive classes would promise a restore that does not exist.</summary>
+    /// <summary>Storage classes with immediate access. Archive classes are excluded because RestoreObject is not supported.</summary>
     private static readonly ImmutableArray<string> StorageClasses =
         ["STANDARD", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"];
 
-    /// <summary>Headers that ask for what is not there yet. Ignoring one would break a promise: plaintext where encryption was asked for.</summary>
+    /// <summary>Headers for unsupported features. They are rejected because ignoring them would silently change the request's meaning.</summary>
     private static readonly ImmutableArray<string> NotImplemented =
     [
         "x-amz-write-offset-bytes", "x-amz-mfa", "x-amz-if-match-initiated-time",
         "x-amz-object-lock-event-hold", "x-amz-object-lock-event-hold-duration-days", "x-amz-object-lock-event-hold-duration-years",
     ];
 
-    /// <summary>Refuses headers whose meaning does not exist here.</summary>
+    /// <summary>Rejects headers for unsupported features.</summary>
     /// <exception cref="S3Exception">NotImplemented.</exception>
     public static void RefuseUnsupported(S3Request request)
     {
@@ -55,8 +55,8 @@ internal static class ObjectHeaders
         }
     }
 
-    /// <summary>The headers that say what the bytes are.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: a value that no answer could carry.</exception>
+    /// <summary>Reads the standard content and caching headers.</summary>
+    /// <exception cref="S3Exception">InvalidArgument: a value is not valid in a response header.</exception>
     public static ContentHeaders ReadContent(S3Request request) => new(
         HeaderText.Read(request, "Content-Type"),
         WithoutAwsChunked(HeaderText.Read(request, "Content-Encoding")),
@@ -66,7 +66,7 @@ internal static class ObjectHeaders
         HeaderText.Read(request, "Expires"));
 
     /// <summary>User metadata by lower-case name.</summary>
-    /// <exception cref="S3Exception">MetadataTooLarge, or InvalidArgument for a name that no answer could carry.</exception>
+    /// <exception cref="S3Exception">MetadataTooLarge, or InvalidArgument for an invalid header name.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> ReadUserMetadata(S3Request request)
     {
         var metadata = request.Verified.HeadersStartingWith(MetadataPrefix)
@@ -82,14 +82,14 @@ internal static class ObjectHeaders
                 .With("MaxSizeAllowed", S3Limits.MaxUserMetadataBytes.ToString(CultureInfo.InvariantCulture)));
     }
 
-    /// <summary>The storage class asked for, STANDARD where none is.</summary>
+    /// <summary>Reads the requested storage class, which defaults to STANDARD.</summary>
     /// <exception cref="S3Exception">InvalidStorageClass.</exception>
     public static string ReadStorageClass(S3Request request)
         => request.Header("x-amz-storage-class") is not { } name ? "STANDARD"
             : StorageClasses.Contains(name) ? name
             : throw new S3Exception(S3Errors.InvalidStorageClass.With("StorageClassRequested", name));
 
-    /// <summary>Adds everything a GET or HEAD tells about an object but length and range.</summary>
+    /// <summary>Adds the object headers for a GET or HEAD response, except the length and range.</summary>
     public static S3Response WithObject(this S3Response response, S3Request request, ObjectRecord record, bool wholeObject)
     {
         response
@@ -115,17 +115,17 @@ internal static class ObjectHeaders
             response.WithExpiration(request.Bucket, record, record.LastModified);
         }
 
-        // A checksum of the whole says nothing about a part of it.
+        // The object checksum cannot validate a partial response.
         return wholeObject && WantsChecksum(request)
             ? response.WithChecksum(record.Checksum, record.PartCount)
             : response;
     }
 
-    /// <summary>True when the reader asks for stored checksums.</summary>
+    /// <summary>Checks whether the client requested stored checksums.</summary>
     public static bool WantsChecksum(S3Request request)
         => string.Equals(request.Header("x-amz-checksum-mode"), "ENABLED", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Adds the checksum of one part, and the type of that of the whole object.</summary>
+    /// <summary>Adds a part's checksum and the object's checksum type.</summary>
     public static S3Response WithPartChecksum(this S3Response response, ChecksumRecord? part, ChecksumRecord? whole)
         => part is null || whole is null
             ? response
@@ -141,11 +141,11 @@ internal static class ObjectHeaders
                 .With(((ChecksumAlgorithm)checksum.Algorithm).Info().HeaderName, Format(checksum, partCount))
                 .With("x-amz-checksum-type", ((ChecksumType)checksum.Type).Name());
 
-    /// <summary>A stored checksum as clients see it.</summary>
+    /// <summary>Formats a stored checksum for a response.</summary>
     public static string Format(ChecksumRecord checksum, int partCount)
         => MultipartChecksum.Format(checksum.Value.Span, (ChecksumType)checksum.Type, partCount);
 
-    /// <summary><c>aws-chunked</c> is how the body travelled, not what it is.</summary>
+    /// <summary>Removes <c>aws-chunked</c>, which describes the transfer rather than the content.</summary>
     private static string? WithoutAwsChunked(string? encoding)
     {
         if (encoding is null || !encoding.Contains("aws-chunked", StringComparison.OrdinalIgnoreCase))

@@ -15,7 +15,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Objects;
 
-/// <summary>What GetObject and HeadObject share: everything but whether the bytes are sent.</summary>
+/// <summary>The shared implementation of GetObject and HeadObject.</summary>
 internal sealed class ObjectRead(
     IMetadataStore metadata,
     ObjectReader reader,
@@ -25,21 +25,21 @@ internal sealed class ObjectRead(
     Authorizer authorizer,
     TimeProvider time)
 {
-    /// <summary>Query parameters of both, for the API document.</summary>
+    /// <summary>Supported query parameters, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> OptionalQuery =
     [
         "versionId", "partNumber", "response-content-type", "response-content-encoding", "response-content-language", "response-content-disposition",
         "response-cache-control", "response-expires",
     ];
 
-    /// <summary>Headers of both, for the API document.</summary>
+    /// <summary>Supported headers, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> OptionalHeaders =
     [
         "Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "x-amz-checksum-mode", "x-amz-expected-bucket-owner",
         .. EncryptionHeaders.OfCustomerKey,
     ];
 
-    /// <summary>Refuses headers of the answer that no request may ask for, and all that nobody signed for: AWS tells so also whoever may not read.</summary>
+    /// <summary>Rejects response header overrides that are unknown or sent anonymously. As in AWS, this check precedes authorization.</summary>
     public static S3Error? RefuseOverrides(VerifiedRequest request)
     {
         foreach (var parameter in request.Incoming.Query.Parameters)
@@ -100,7 +100,7 @@ internal sealed class ObjectRead(
             return response;
         }
 
-        // How many tags there are is told to those who may read them.
+        // The tag count requires permission to read tags.
         return !record.Tags.IsEmpty && await authorizer.IsAllowedOnObjectAsync(request, GetObjectTagging.Demand(request.Incoming), cancellationToken)
             ? response.WithLock(locked).With("x-amz-tagging-count", record.Tags.Length.ToString(CultureInfo.InvariantCulture))
             : response.WithLock(locked);
@@ -140,7 +140,7 @@ internal sealed class ObjectRead(
                 .With("PartNumberRequested", number.ToString(CultureInfo.InvariantCulture));
         }
 
-        // A part is told its own checksum where that of the whole is made of them; another says nothing about one part of several.
+        // Return the part's checksum only if the object checksum is composite. A full-object checksum cannot validate one of several parts.
         var isComposite = record.Checksum?.Type == (int)ChecksumType.Composite;
         var part = isComposite && record.UploadId is { } uploadId && ObjectHeaders.WantsChecksum(request)
             ? await parts.FindAsync(uploadId, number, cancellationToken)
@@ -153,7 +153,7 @@ internal sealed class ObjectRead(
             .WithPartChecksum(part?.Checksum, record.Checksum);
     }
 
-    /// <summary>Where the bytes of the n-th part are; an object that was put whole is its own first part.</summary>
+    /// <summary>Finds a part's byte range. A non-multipart object is treated as a single part.</summary>
     private async ValueTask<ByteRange?> FindPartAsync(ObjectRecord record, int number, CancellationToken cancellationToken)
     {
         if (record.UploadId is null)

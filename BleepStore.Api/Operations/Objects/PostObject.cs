@@ -10,7 +10,7 @@ internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operat
 {
     public static S3OperationDefinition Definition { get; } = new("PostObject", "POST", S3Resource.Bucket)
     {
-        Summary = "Stores the file of a browser's form, as its signed policy allows.",
+        Summary = "Uploads an object from an HTML form, subject to the form's signed policy.",
         RequestBody = S3Body.Form,
         SuccessStatus = 204,
         Event = EventTypes.ObjectCreated,
@@ -27,7 +27,7 @@ internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operat
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var upload = request.Verified.Upload ?? throw new InvalidOperationException("The pipeline reads the form.");
+        var upload = request.Verified.Upload ?? throw new InvalidOperationException("The request pipeline did not parse the upload form.");
         var max = Math.Min(limits.MaxObjectBytes, upload.Allowed.Max);
         var stored = await put.StoreAsync(
             request,
@@ -60,7 +60,7 @@ internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operat
         return Answer(request, location, eTag).WithAll(stored).With("Location", location);
     }
 
-    /// <summary>The empty or full answer that <c>success_action_status</c> asks for; any other value asks for none.</summary>
+    /// <summary>Builds the response selected by <c>success_action_status</c>. Unrecognized values produce 204.</summary>
     private static S3Response Answer(S3Request request, string location, string eTag) => request.Header("success_action_status") switch
     {
         "200" => S3Response.Ok(),
@@ -82,7 +82,7 @@ internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operat
         return $"{(request.Incoming.IsTls ? "https" : "http")}://{request.Incoming.Host}{bucket}/{PercentEncoding.Encode(request.Key, keepSlash: true)}";
     }
 
-    /// <summary>Where the browser goes next; null when the form names no address that it could go to.</summary>
+    /// <summary>Builds the redirect URL, or returns null if the form has no valid HTTP or HTTPS target.</summary>
     private static string? Redirect(S3Request request, string eTag)
     {
         var target = request.Header("success_action_redirect") ?? request.Header("redirect");

@@ -20,7 +20,7 @@ internal sealed class PutObject(
 {
     public static S3OperationDefinition Definition { get; } = new("PutObject", "PUT", S3Resource.Object)
     {
-        Summary = "Stores an object; readers see all of it or nothing.",
+        Summary = "Uploads an object atomically.",
         OptionalHeaders = [.. ObjectHeaders.Stored, .. ObjectHeaders.Integrity, .. EncryptionHeaders.OfWrite, "If-Match", "If-None-Match"],
         RequestBody = S3Body.Bytes,
         Event = EventTypes.ObjectCreated,
@@ -39,7 +39,7 @@ internal sealed class PutObject(
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => StoreAsync(request, new BodyRequirements(limits.MaxObjectBytes), cancellationToken);
 
-    /// <summary>Stores the body under the request's key; the answer tells what was stored.</summary>
+    /// <summary>Stores the body under the requested key and returns a response describing the new object.</summary>
     public async ValueTask<S3Response> StoreAsync(S3Request request, BodyRequirements requirements, CancellationToken cancellationToken)
     {
         ObjectHeaders.RefuseUnsupported(request);

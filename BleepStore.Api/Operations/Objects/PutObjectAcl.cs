@@ -12,7 +12,7 @@ internal sealed class PutObjectAcl(IMetadataStore metadata, AclReader acls, Time
 {
     public static S3OperationDefinition Definition { get; } = new("PutObjectAcl", "PUT", S3Resource.Object)
     {
-        Summary = "Replaces who may do what with an object.",
+        Summary = "Replaces an object's ACL.",
         Query = ["acl"],
         OptionalQuery = ["versionId"],
         OptionalHeaders =

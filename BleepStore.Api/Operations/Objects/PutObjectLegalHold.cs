@@ -12,7 +12,7 @@ internal sealed class PutObjectLegalHold(IMetadataStore metadata, TimeProvider t
 {
     public static S3OperationDefinition Definition { get; } = new("PutObjectLegalHold", "PUT", S3Resource.Object)
     {
-        Summary = "Holds a version of an object without a date, or lets it go.",
+        Summary = "Places or removes a legal hold on an object version.",
         Query = ["legal-hold"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],

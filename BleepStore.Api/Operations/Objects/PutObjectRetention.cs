@@ -12,7 +12,7 @@ internal sealed class PutObjectRetention(IMetadataStore metadata, TimeProvider t
 {
     public static S3OperationDefinition Definition { get; } = new("PutObjectRetention", "PUT", S3Resource.Object)
     {
-        Summary = "Retains a version of an object until a date, or extends how long.",
+        Summary = "Sets or extends the retention period of an object version.",
         Query = ["retention"],
         OptionalQuery = ["versionId"],
         OptionalHeaders = [GovernanceBypass.Header, "x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],

@@ -24,7 +24,7 @@ internal sealed class PutObjectTagging(IMetadataStore metadata, TimeProvider tim
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        // Who may only list passes where there is no object, and must not reach one that is made while the body comes.
+        // A caller with only list permission is authorized if the key is missing. Stop here so that it cannot modify a concurrently created object.
         if (request.Object is not { } record)
         {
             return ObjectVersions.Missing(request, isMarkerRefused: true);

@@ -10,7 +10,7 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Recognises an SDK's retry of its own conditional write: the first answer may have been lost, and a 412 for the client's own success would be false.
+/// Detects SDK retries of conditional writes. If the first response was lost, the retry must not fail with 412 because of the client's own write.
 /// </summary>
 internal sealed class RetryIdentities
 {
@@ -32,8 +32,8 @@ internal sealed class RetryIdentities
             : null;
 
     /// <summary>
-    /// What the client is told before its bytes are read or copied, when its condition does not hold now; null when the write may go on. A write that
-    /// was carried out before goes on: its bytes decide whether it is the same.
+    /// Checks the precondition before data is transferred. Returns an error, or null to proceed. A retry of a committed write proceeds so that its
+    /// payload can be compared with the original.
     /// </summary>
     public static async ValueTask<S3Error?> RefusalAsync(
         IMetadataStore metadata, S3Request request, WriteCondition condition, TimeProvider time, CancellationToken cancellationToken)
@@ -50,7 +50,7 @@ internal sealed class RetryIdentities
             : refusal;
     }
 
-    /// <summary>Completes it with what the request wants to store: another payload is another request.</summary>
+    /// <summary>Adds the payload digest so that a request with different content is not treated as a retry.</summary>
     public RetryIdentity WithPayload(ReadOnlySpan<byte> digest)
         => new(_id, SHA256.HashData([.. digest, .. Encoding.UTF8.GetBytes($"{_condition.IfMatch}\n{_condition.IfNoneMatch}\n{_condition.IfSize}\n{_condition.IfLastModified:O}")]));
 }

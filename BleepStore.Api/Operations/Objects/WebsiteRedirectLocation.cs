@@ -3,15 +3,15 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.Objects;
 
-/// <summary>Where an object sends the browsers of its bucket's website: a path of the same site, or another site.</summary>
+/// <summary>Parses an object's website redirect, which is a path on the same site or an absolute URL.</summary>
 internal static class WebsiteRedirectLocation
 {
     public const string Header = "x-amz-website-redirect-location";
 
     private const int MaxLength = 2048;
 
-    /// <summary>The location that a write asks for; null for none.</summary>
-    /// <exception cref="S3Exception">InvalidRedirectLocation, or InvalidArgument for what no answer could carry.</exception>
+    /// <summary>Returns the requested redirect location, or null.</summary>
+    /// <exception cref="S3Exception">InvalidRedirectLocation, or InvalidArgument for an invalid header value.</exception>
     public static string? Read(S3Request request)
     {
         if (HeaderText.Read(request, Header) is not { Length: > 0 } location)

@@ -7,14 +7,14 @@ using Swashbuckle.AspNetCore.SwaggerUI;
 
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>A file of the documentation page.</summary>
-/// <param name="ContentType">Its media type.</param>
-/// <param name="Compressed">Its bytes, gzip.</param>
+/// <summary>A static asset for the API documentation page.</summary>
+/// <param name="ContentType">The media type.</param>
+/// <param name="Compressed">The gzip-compressed content.</param>
 internal sealed record DocumentationFile(string ContentType, ReadOnlyMemory<byte> Compressed);
 
 /// <summary>
-/// Serves <c>/openapi.json</c> and the page <c>/docs</c> that shows it: Swagger UI from our own process, with nothing from elsewhere. Only the
-/// page's own files are answered; other names below <c>/docs/</c> belong to a bucket called docs.
+/// Serves <c>/openapi.json</c> and a self-contained Swagger UI at <c>/docs</c>. Only known assets are served; other paths under <c>/docs/</c> address
+/// a bucket named "docs".
 /// </summary>
 internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
 {
@@ -38,7 +38,7 @@ internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
         await context.Response.BodyWriter.WriteAsync(bytes.WrittenMemory, context.RequestAborted);
     }
 
-    /// <summary>The page for people who open the endpoint itself.</summary>
+    /// <summary>Writes the landing page shown when a browser opens the S3 endpoint.</summary>
     public static Task WriteWelcomeAsync(HttpContext context, string region, string? console)
     {
         context.Response.Headers.Vary = "Accept";
@@ -86,12 +86,12 @@ internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
         }.ToFrozenDictionary(StringComparer.Ordinal);
     }
 
-    /// <summary>A file of Swagger UI as its package embeds it: gzip.</summary>
+    /// <summary>Loads a gzip-compressed resource from the Swagger UI package.</summary>
     private static byte[] Embedded(string name)
     {
         var resource = "Swashbuckle.AspNetCore.SwaggerUI.node_modules.swagger_ui_dist." + name;
         using var stream = typeof(SwaggerUIOptions).Assembly.GetManifestResourceStream(resource)
-            ?? throw new InvalidOperationException($"The Swagger UI package has no {resource}.");
+            ?? throw new InvalidOperationException($"Resource {resource} was not found in the Swagger UI package.");
         var bytes = new byte[stream.Length];
         stream.ReadExactly(bytes);
         return bytes;

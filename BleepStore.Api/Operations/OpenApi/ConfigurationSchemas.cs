@@ -3,7 +3,7 @@ using static BleepStore.Api.Operations.OpenApi.XmlSchemas;
 
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>The shape of the configuration documents of buckets, for the API document.</summary>
+/// <summary>OpenAPI schemas for bucket configuration documents.</summary>
 internal static class ConfigurationSchemas
 {
     private static readonly XmlElementSchema Tag = Many("Tag", Text("Key"), Text("Value"));
@@ -13,7 +13,7 @@ internal static class ConfigurationSchemas
     private static readonly XmlElementSchema Redirect = Group(
         "Redirect", Text("HostName"), Number("HttpRedirectCode"), Text("Protocol"), Text("ReplaceKeyPrefixWith"), Text("ReplaceKeyWith"));
 
-    /// <summary>All roots, in the order of their names.</summary>
+    /// <summary>The root elements, sorted by name.</summary>
     public static readonly ImmutableArray<XmlElementSchema> All =
     [
         Group("AccelerateConfiguration", Text("Status")),

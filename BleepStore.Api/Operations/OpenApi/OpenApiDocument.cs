@@ -6,7 +6,7 @@ using BleepStore.Api.Requests;
 
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>The API document, OpenAPI 3.1.0, made of the operation definitions once; only its server's address depends on the request.</summary>
+/// <summary>Generates and caches the OpenAPI 3.1.0 document from the operation definitions. Only the server URL varies by request.</summary>
 internal sealed class OpenApiDocument(ImmutableArray<S3OperationDefinition> operations)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -14,18 +14,18 @@ internal sealed class OpenApiDocument(ImmutableArray<S3OperationDefinition> oper
     private static readonly ImmutableArray<(string Name, string Description)> Tags =
     [
         ("Service", "Operations on the service."),
-        ("Bucket", "Operations on buckets, and listings of what is in them."),
+        ("Bucket", "Bucket operations and object listings."),
         ("Object", "Operations on objects."),
-        ("MultipartUpload", "Objects that are uploaded in parts."),
+        ("MultipartUpload", "Multipart upload operations."),
     ];
 
     private readonly Lazy<byte[]> _paths = new(() => Render(json => WritePaths(json, operations)));
     private readonly Lazy<byte[]> _components = new(() => Render(WriteComponents));
 
-    /// <summary>The document of every operation that exists.</summary>
+    /// <summary>Creates a document covering all implemented operations.</summary>
     public static OpenApiDocument OfAllOperations() => new([.. S3Operations.All.Select(route => route.Definition)]);
 
-    /// <summary>Writes the document for clients that reach the server at this address.</summary>
+    /// <summary>Writes the document with the specified server URL.</summary>
     public void Write(IBufferWriter<byte> output, string serverUrl)
     {
         using var json = new Utf8JsonWriter(output, Options);
@@ -69,8 +69,8 @@ internal sealed class OpenApiDocument(ImmutableArray<S3OperationDefinition> oper
         json.WriteString("version", "1.0.0");
         json.WriteString(
             "description",
-            "Requests are signed with AWS Signature Version 4, in the Authorization header or in the query (presigned); anonymous requests may do what access "
-            + "control lists let everybody do. S3 tells operations on one path apart by query parameters and headers; here these follow the path as a fragment, "
+            "Sign requests with AWS Signature Version 4, using the Authorization header or a presigned URL. Anonymous requests are limited to public "
+            + "resources. S3 uses query parameters and headers to distinguish operations that share a path. This document shows them as a URL fragment, "
             + "which is not part of the request.");
         json.WriteStartObject("license");
         json.WriteString("name", "Apache-2.0");

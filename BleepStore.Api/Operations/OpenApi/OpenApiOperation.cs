@@ -9,7 +9,7 @@ namespace BleepStore.Api.Operations.OpenApi;
 /// <summary>Writes one operation into the API document.</summary>
 internal static class OpenApiOperation
 {
-    /// <summary>Errors that every operation can answer.</summary>
+    /// <summary>Errors that any operation can return.</summary>
     public static readonly ImmutableArray<S3Error> CommonErrors =
     [
         S3Errors.AuthorizationHeaderMalformed, S3Errors.AccessDenied, S3Errors.InvalidAccessKeyId, S3Errors.RequestTimeTooSkewed,
@@ -17,9 +17,9 @@ internal static class OpenApiOperation
     ];
 
     /// <summary>
-    /// The operation's key below <c>paths</c>. S3 tells operations apart by query and header, a path item only by its path; what selects the
-    /// operation therefore follows as a fragment. A fragment is never sent, so the key is a valid path template and generated clients
-    /// request the right path; the parameters themselves are described as required. A query in the key is what the specification forbids.
+    /// Builds the operation's key under <c>paths</c>. S3 selects operations by query parameter and header, but OpenAPI forbids query strings in path
+    /// keys. The selectors are therefore appended as a fragment and also declared as required parameters. Fragments are never sent, so generated
+    /// clients request the correct path.
     /// </summary>
     public static string PathKey(S3OperationDefinition definition)
     {
@@ -60,7 +60,7 @@ internal static class OpenApiOperation
 
         if (definition.Resource is S3Resource.Object)
         {
-            WriteParameter(json, "key", "path", isRequired: true, new("Key of the object; slashes in it stand as they are."));
+            WriteParameter(json, "key", "path", isRequired: true, new("The object key. Slashes do not need to be encoded."));
         }
 
         foreach (var condition in definition.Query)
@@ -86,7 +86,7 @@ internal static class OpenApiOperation
         json.WriteEndArray();
     }
 
-    // OpenAPI gives these headers by other means and tells readers to ignore parameters of their names.
+    // OpenAPI describes these headers elsewhere and ignores parameters with these names.
     private static bool IsDescribable(string header)
         => !header.Equals("Accept", StringComparison.OrdinalIgnoreCase)
         && !header.Equals("Authorization", StringComparison.OrdinalIgnoreCase)
@@ -107,7 +107,7 @@ internal static class OpenApiOperation
         }
         else
         {
-            // A subresource: its presence selects the operation, it has no value.
+            // A subresource has no value. Its presence selects the operation.
             WriteParameter(json, condition, "query", isRequired: true, new("Selects the operation.", Values: ""));
         }
     }
@@ -193,7 +193,7 @@ internal static class OpenApiOperation
         if (definition.OptionalHeaders.Contains("Range", StringComparer.OrdinalIgnoreCase))
         {
             json.WriteStartObject("206");
-            json.WriteString("description", "The range or part that was asked for.");
+            json.WriteString("description", "The requested range or part.");
             if (definition.ResponseBody.Kind is not S3BodyKind.None)
             {
                 WriteContent(json, definition.ResponseBody);

@@ -17,7 +17,7 @@ internal static class OpenApiSchemas
             json.WriteString("name", root.Name);
             if (root.Name != "Error")
             {
-                // S3's errors have no namespace, everything else has this one.
+                // S3 uses this namespace for every document except errors.
                 json.WriteString("namespace", S3Xml.Namespace);
             }
 
@@ -68,7 +68,7 @@ internal static class OpenApiSchemas
 
         if (element.IsRepeated)
         {
-            // An array's XML takes the name of its items.
+            // Unwrapped XML arrays use the item name for each element.
             json.WriteStartObject("xml");
             json.WriteString("name", element.Name);
             json.WriteEndObject();

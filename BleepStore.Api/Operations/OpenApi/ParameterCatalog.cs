@@ -3,14 +3,14 @@ using BleepStore.Api.Wire.Checksums;
 
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>What a query parameter or header means; a name that is not here is described as plain text.</summary>
+/// <summary>Describes a query parameter or header. Undocumented parameters default to the string type.</summary>
 /// <param name="Description">One sentence.</param>
 /// <param name="Type">JSON Schema type.</param>
 /// <param name="Format">JSON Schema format; null for none.</param>
 /// <param name="Values">The only values allowed; empty for any.</param>
 internal sealed record ParameterMeaning(string Description, string Type = "string", string? Format = null, params string[] Values);
 
-/// <summary>The meaning of S3's query parameters and headers, said once for all operations that take them.</summary>
+/// <summary>Descriptions of the query parameters and headers shared by S3 operations.</summary>
 internal static class ParameterCatalog
 {
     private const string HttpDate = "RFC 1123 date.";
@@ -18,32 +18,32 @@ internal static class ParameterCatalog
 
     private static readonly FrozenDictionary<string, ParameterMeaning> Query = new Dictionary<string, ParameterMeaning>(StringComparer.Ordinal)
     {
-        ["bucket-region"] = new("Only buckets of this region."),
-        ["continuation-token"] = new("Opaque token of the page before."),
-        ["delimiter"] = new("Keys that share what precedes it are rolled up into one common prefix."),
-        ["encoding-type"] = new("How keys are encoded in the answer.", Values: "url"),
-        ["fetch-owner"] = new("Whether to name the owner of each object.", "boolean"),
+        ["bucket-region"] = new("List only buckets in this region."),
+        ["continuation-token"] = new("The continuation token returned with the previous page."),
+        ["delimiter"] = new("Groups keys that are identical up to this delimiter into a common prefix."),
+        ["encoding-type"] = new("The encoding of keys in the response.", Values: "url"),
+        ["fetch-owner"] = new("Whether to include each object's owner.", "boolean"),
         ["key-marker"] = new("List uploads or versions of keys after this one."),
-        ["list-type"] = new("Version of the listing."),
+        ["list-type"] = new("The ListObjects API version."),
         ["marker"] = new("List keys after this one."),
-        ["max-buckets"] = new("At most this many buckets.", "integer"),
-        ["max-keys"] = new("At most this many keys and common prefixes; never more than 1,000.", "integer"),
-        ["max-parts"] = new("At most this many parts; never more than 1,000.", "integer"),
-        ["max-uploads"] = new("At most this many uploads; never more than 1,000.", "integer"),
-        ["partNumber"] = new("Number of the part, 1 to 10,000.", "integer"),
+        ["max-buckets"] = new("Maximum number of buckets to return.", "integer"),
+        ["max-keys"] = new("Maximum number of keys and common prefixes to return, up to 1,000.", "integer"),
+        ["max-parts"] = new("Maximum number of parts to return, up to 1,000.", "integer"),
+        ["max-uploads"] = new("Maximum number of uploads to return, up to 1,000.", "integer"),
+        ["partNumber"] = new("The part number, from 1 to 10,000.", "integer"),
         ["part-number-marker"] = new("List parts after this number.", "integer"),
-        ["prefix"] = new("Only names that start with it."),
-        ["response-cache-control"] = new("Cache-Control of the answer; signed requests only."),
-        ["response-content-disposition"] = new("Content-Disposition of the answer; signed requests only."),
-        ["response-content-encoding"] = new("Content-Encoding of the answer; signed requests only."),
-        ["response-content-language"] = new("Content-Language of the answer; signed requests only."),
-        ["response-content-type"] = new("Content-Type of the answer; signed requests only."),
-        ["response-expires"] = new("Expires of the answer; signed requests only."),
+        ["prefix"] = new("List only names that start with this prefix."),
+        ["response-cache-control"] = new("Overrides the Cache-Control response header. Requires a signed request."),
+        ["response-content-disposition"] = new("Overrides the Content-Disposition response header. Requires a signed request."),
+        ["response-content-encoding"] = new("Overrides the Content-Encoding response header. Requires a signed request."),
+        ["response-content-language"] = new("Overrides the Content-Language response header. Requires a signed request."),
+        ["response-content-type"] = new("Overrides the Content-Type response header. Requires a signed request."),
+        ["response-expires"] = new("Overrides the Expires response header. Requires a signed request."),
         ["start-after"] = new("List keys after this one."),
-        ["uploadId"] = new("Id of the multipart upload."),
-        ["upload-id-marker"] = new("Together with key-marker: list uploads after this one."),
-        ["versionId"] = new("Version of the object; null is the one without a version."),
-        ["version-id-marker"] = new("Together with key-marker: list versions older than this one."),
+        ["uploadId"] = new("The multipart upload ID."),
+        ["upload-id-marker"] = new("List uploads after this upload ID. Requires key-marker."),
+        ["versionId"] = new("The version ID. Use null for an object written while versioning was not enabled."),
+        ["version-id-marker"] = new("List versions older than this version. Requires key-marker."),
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
     private static readonly FrozenDictionary<string, ParameterMeaning> Headers = new Dictionary<string, ParameterMeaning>(StringComparer.OrdinalIgnoreCase)
@@ -52,20 +52,20 @@ internal static class ParameterCatalog
         ["Content-Disposition"] = new("Stored with the object and returned on reads."),
         ["Content-Encoding"] = new("Stored with the object and returned on reads, without aws-chunked."),
         ["Content-Language"] = new("Stored with the object and returned on reads."),
-        ["Content-MD5"] = new("MD5 of the body, Base64; a body that differs is refused.", Format: "byte"),
+        ["Content-MD5"] = new("Base64-encoded MD5 of the body. The request is rejected if it does not match.", Format: "byte"),
         ["Expires"] = new("Stored with the object and returned on reads."),
         ["If-Match"] = new("Only if the object has this ETag."),
         ["If-Modified-Since"] = new("Only if the object changed after this time. " + HttpDate),
-        ["If-None-Match"] = new("Only if the object does not have this ETag; * on a write: only if there is no such object."),
+        ["If-None-Match"] = new("Only if the object does not have this ETag. On writes, * requires that the object does not exist."),
         ["If-Unmodified-Since"] = new("Only if the object did not change after this time. " + HttpDate),
-        ["Range"] = new("One range of bytes: bytes=a-b, bytes=a- or bytes=-n."),
+        ["Range"] = new("A single byte range: bytes=a-b, bytes=a- or bytes=-n."),
         ["x-amz-acl"] = new(
-            "Canned access control list.",
+            "The canned ACL to apply.",
             Values:
             [
                 "private", "public-read", "public-read-write", "authenticated-read", "bucket-owner-read", "bucket-owner-full-control",
             ]),
-        ["x-amz-checksum-algorithm"] = new("Algorithm of the checksum to keep.", Values: ChecksumNames),
+        ["x-amz-checksum-algorithm"] = new("The algorithm for the stored checksum.", Values: ChecksumNames),
         ["x-amz-checksum-crc32"] = new("CRC-32 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-crc32c"] = new("CRC-32C of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-crc64nvme"] = new("CRC-64/NVME of the body, Base64.", Format: "byte"),
@@ -74,41 +74,39 @@ internal static class ParameterCatalog
         ["x-amz-checksum-sha1"] = new("SHA-1 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-sha256"] = new("SHA-256 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-sha512"] = new("SHA-512 of the body, Base64.", Format: "byte"),
-        ["x-amz-checksum-type"] = new("Whether the checksum is of the whole object or of its parts' checksums.", Values: ["FULL_OBJECT", "COMPOSITE"]),
-        ["x-amz-checksum-xxhash128"] = new("XXH3 of 128 bits of the body, Base64.", Format: "byte"),
-        ["x-amz-checksum-xxhash3"] = new("XXH3 of 64 bits of the body, Base64.", Format: "byte"),
+        ["x-amz-checksum-type"] = new("Whether the checksum is computed from the full object or from its part checksums.", Values: ["FULL_OBJECT", "COMPOSITE"]),
+        ["x-amz-checksum-xxhash128"] = new("128-bit XXH3 of the body, Base64.", Format: "byte"),
+        ["x-amz-checksum-xxhash3"] = new("64-bit XXH3 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-xxhash64"] = new("XXH64 of the body, Base64.", Format: "byte"),
-        ["x-amz-confirm-remove-self-bucket-access"] = new("Confirms a policy by which the caller cannot change it again.", "boolean"),
+        ["x-amz-confirm-remove-self-bucket-access"] = new("Allows a policy that prevents the caller from changing it again.", "boolean"),
         ["x-amz-content-sha256"] = new("SHA-256 of the body in hex, or UNSIGNED-PAYLOAD or one of the STREAMING-… forms."),
-        ["x-amz-copy-source"] = new("What to copy: /bucket/key, percent-encoded."),
+        ["x-amz-copy-source"] = new("The source object as /bucket/key, percent-encoded."),
         ["x-amz-copy-source-if-match"] = new("Only if the source has this ETag."),
         ["x-amz-copy-source-if-modified-since"] = new("Only if the source changed after this time. " + HttpDate),
         ["x-amz-copy-source-if-none-match"] = new("Only if the source does not have this ETag."),
         ["x-amz-copy-source-if-unmodified-since"] = new("Only if the source did not change after this time. " + HttpDate),
         ["x-amz-copy-source-range"] = new("Range of the source to copy: bytes=a-b."),
-        ["x-amz-decoded-content-length"] = new("Length of the object's bytes where the body is aws-chunked.", "integer", "int64"),
-        ["x-amz-expected-bucket-owner"] = new("Canonical id or account that must own the bucket."),
+        ["x-amz-decoded-content-length"] = new("The decoded length of an aws-chunked body, in bytes.", "integer", "int64"),
+        ["x-amz-expected-bucket-owner"] = new("The canonical ID or account ID of the expected bucket owner."),
         ["x-amz-grant-full-control"] = new("Grantees of all permissions: id=\"…\", uri=\"…\" or emailAddress=\"…\"."),
         ["x-amz-grant-read"] = new("Grantees who may read."),
         ["x-amz-grant-read-acp"] = new("Grantees who may read the access control list."),
         ["x-amz-grant-write"] = new("Grantees who may write."),
         ["x-amz-grant-write-acp"] = new("Grantees who may change the access control list."),
-        ["x-amz-meta-*"] = new("User metadata: any number of headers with this prefix, 2 KB together."),
+        ["x-amz-meta-*"] = new("User metadata. All headers with this prefix are limited to 2 KB in total."),
         ["x-amz-metadata-directive"] = new("Whether metadata comes from the source or the request.", Values: ["COPY", "REPLACE"]),
-        ["x-amz-mp-object-size"] = new("Size the completed object must have.", "integer", "int64"),
-        ["x-amz-object-ownership"] = new("Whose the bucket's objects are.", Values: ["ObjectWriter", "BucketOwnerPreferred", "BucketOwnerEnforced"]),
-        ["x-amz-optional-object-attributes"] = new("Further attributes to list."),
+        ["x-amz-mp-object-size"] = new("The expected size of the completed object, in bytes.", "integer", "int64"),
+        ["x-amz-object-ownership"] = new("The bucket's Object Ownership setting.", Values: ["ObjectWriter", "BucketOwnerPreferred", "BucketOwnerEnforced"]),
+        ["x-amz-optional-object-attributes"] = new("Additional attributes to include in the listing."),
         ["x-amz-sdk-checksum-algorithm"] = new("Algorithm of the checksum that the request carries.", Values: ChecksumNames),
-        ["x-amz-source-expected-bucket-owner"] = new("Canonical id or account that must own the source's bucket."),
-        ["x-amz-storage-class"] = new("Storage class to note with the object."),
+        ["x-amz-source-expected-bucket-owner"] = new("The canonical ID or account ID of the expected source bucket owner."),
+        ["x-amz-storage-class"] = new("The storage class to record in the object's metadata."),
         ["x-amz-tagging"] = new("Tags as a query string: a=1&b=2."),
         ["x-amz-tagging-directive"] = new("Whether tags come from the source or the request.", Values: ["COPY", "REPLACE"]),
         ["x-amz-trailer"] = new("Name of the checksum that follows the body as a trailer."),
     }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Meaning of a query parameter; null when it is not known.</summary>
     public static ParameterMeaning? FindQuery(string name) => Query.GetValueOrDefault(name);
 
-    /// <summary>Meaning of a header; null when it is not known.</summary>
     public static ParameterMeaning? FindHeader(string name) => Headers.GetValueOrDefault(name);
 }

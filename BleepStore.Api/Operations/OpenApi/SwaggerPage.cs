@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>Our page around Swagger UI: no inline script, so that a strict content security policy holds.</summary>
+/// <summary>The Swagger UI host page. It avoids inline scripts to comply with a strict content security policy.</summary>
 internal static class SwaggerPage
 {
     public const string Html =
@@ -24,8 +24,8 @@ internal static class SwaggerPage
         """;
 
     /// <summary>
-    /// Starts Swagger UI to read only. It cannot sign, and it would drop the fragment that tells operations apart: trying out
-    /// "DELETE /{bucket}/{key}#tagging" would delete the object.
+    /// Starts Swagger UI in read-only mode. It cannot sign requests, and it drops the fragment that selects the operation, so trying out "DELETE
+    /// /{bucket}/{key}#tagging" would delete the object.
     /// </summary>
     public const string Script =
         """

@@ -3,18 +3,16 @@ using Microsoft.Net.Http.Headers;
 
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>
-/// What a person sees who opens the S3 endpoint in a browser: what answers here, how to use it, and where the documents are. Programs get S3's answer.
-/// </summary>
+/// <summary>The landing page shown when a browser opens the S3 endpoint. Other clients receive the normal S3 response.</summary>
 internal static class WelcomePage
 {
-    /// <summary>Path of its style sheet: a file of its own, so that a strict content security policy holds.</summary>
+    /// <summary>The style sheet path. The content security policy forbids inline styles.</summary>
     public const string StylePath = "/docs/welcome.css";
 
-    // Java's own client sends its list for whatever it fetches; a browser's never ends so.
+    // Java's built-in HTTP client accepts text/html by default. This part of its Accept header distinguishes it from browsers.
     private const string AcceptOfJava = "*; q=.2";
 
-    /// <summary>True when a browser shows the answer as a page.</summary>
+    /// <summary>Checks whether the request is a browser navigation.</summary>
     public static bool IsAskedFor(HttpRequest request)
     {
         var accept = request.Headers.Accept.ToString();
@@ -24,15 +22,15 @@ internal static class WelcomePage
             && request.Headers["Sec-Fetch-Mode"].ToString() is "" or "navigate";
     }
 
-    /// <summary>The page.</summary>
-    /// <param name="request">Says under which address the browser reached the endpoint.</param>
-    /// <param name="region">The region that clients name.</param>
-    /// <param name="console">Where the web console is; null where it cannot be reached from here.</param>
+    /// <summary>Renders the page.</summary>
+    /// <param name="request">The request, which supplies the endpoint URL.</param>
+    /// <param name="region">The region that clients should use.</param>
+    /// <param name="console">The web console URL, or null if this client cannot reach the console.</param>
     public static string Html(HttpRequest request, string region, string? console)
     {
         var open = console is null ? "" : $"""<p><a class="open" href="{HtmlEncoder.Default.Encode(console)}">Open the console</a></p>""";
         var host = request.Headers.Host.ToString();
-        // It stands within a command for a shell.
+        // The host appears in a shell command, so allow only safe characters.
         var isPlain = host.Length > 0 && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or ':' or '[' or ']');
         var endpoint = HtmlEncoder.Default.Encode(isPlain ? $"{request.Scheme}://{host}" : "http://127.0.0.1:9000");
         return $$"""
@@ -49,20 +47,20 @@ internal static class WelcomePage
             <body>
               <main>
                 <h1>BleepStore</h1>
-                <p>This is the endpoint of an S3-compatible object store. It answers S3 clients; a browser can read about it here.</p>
+                <p>This is an S3-compatible object storage endpoint. Connect to it with an S3 client or SDK.</p>
                 {{open}}
-                <h2>Use it</h2>
+                <h2>Get started</h2>
                 <pre><code>export AWS_ACCESS_KEY_ID=<i>your access key</i>
             export AWS_SECRET_ACCESS_KEY=<i>your secret key</i>
             export AWS_DEFAULT_REGION={{HtmlEncoder.Default.Encode(region)}}
             aws --endpoint-url {{endpoint}} s3 mb s3://photos
             aws --endpoint-url {{endpoint}} s3 cp cat.jpg s3://photos</code></pre>
-                <p>Other clients take the same endpoint, region and keys, with path-style addresses.</p>
+                <p>Configure other clients with the same endpoint, region and credentials, and enable path-style addressing.</p>
                 <h2>Read more</h2>
                 <ul>
-                  <li><a href="/docs">API documents</a>: every operation, with its parameters and answers (<a href="/openapi.json">OpenAPI</a>)</li>
+                  <li><a href="/docs">API reference</a>: operations, parameters and responses (<a href="/openapi.json">OpenAPI</a>)</li>
                   <li><a href="/health">Health</a> of this server</li>
-                  <li>The admin API, for keys, users and checks, has an address of its own: the server tells it when it starts, by default <code>http://127.0.0.1:9001/admin</code></li>
+                  <li>The admin API manages keys, users and integrity checks. Its address is printed at startup and defaults to <code>http://127.0.0.1:9001/admin</code>.</li>
                 </ul>
               </main>
             </body>
@@ -71,7 +69,7 @@ internal static class WelcomePage
             """;
     }
 
-    /// <summary>Its style, for light and dark, wide and narrow.</summary>
+    /// <summary>The responsive style sheet, with light and dark themes.</summary>
     public const string Style =
         """
         :root { color-scheme: light dark; --text: #1c2430; --soft: #566173; --ground: #f6f7f9; --card: #fff; --line: #dde2e9; --link: #0b5cad; }

@@ -12,7 +12,7 @@ namespace BleepStore.Api.Operations.OpenApi;
 internal sealed record XmlElementSchema(
     string Name, string Type, string? Format, bool IsRepeated, ImmutableArray<XmlElementSchema> Children);
 
-/// <summary>The shape of the XML bodies, by root element, for the API document.</summary>
+/// <summary>OpenAPI schemas for XML request and response bodies.</summary>
 internal static class XmlSchemas
 {
     private static readonly XmlElementSchema[] Checksums =
@@ -24,7 +24,7 @@ internal static class XmlSchemas
     private static readonly XmlElementSchema Initiator = Group("Initiator", Text("ID"), Text("DisplayName"));
     private static readonly XmlElementSchema CommonPrefixes = Many("CommonPrefixes", Text("Prefix"));
 
-    /// <summary>All roots: those of listings and objects, then those of configurations.</summary>
+    /// <summary>The root elements for listings, objects and bucket configurations.</summary>
     public static readonly ImmutableArray<XmlElementSchema> All =
     [
         Group(
@@ -150,7 +150,7 @@ internal static class XmlSchemas
 
     internal static XmlElementSchema Text(string name) => new(name, "string", Format: null, IsRepeated: false, []);
 
-    /// <summary>A text that may occur several times.</summary>
+    /// <summary>A repeatable string element.</summary>
     internal static XmlElementSchema Texts(string name) => new(name, "string", Format: null, IsRepeated: true, []);
 
     internal static XmlElementSchema Time(string name) => new(name, "string", "date-time", IsRepeated: false, []);

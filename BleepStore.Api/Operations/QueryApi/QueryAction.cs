@@ -4,44 +4,44 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi;
 
-/// <summary>Answers one action of a query service.</summary>
+/// <summary>Handles an IAM or STS request.</summary>
 internal delegate ValueTask<QueryAnswer> QueryHandler(QueryRequest request, CancellationToken cancellationToken);
 
-/// <summary>One action of a query service.</summary>
+/// <summary>Defines an IAM or STS action.</summary>
 /// <param name="Service">IAM or STS.</param>
 /// <param name="Name">The AWS name.</param>
-/// <param name="Handler">What answers.</param>
+/// <param name="Handler">The request handler.</param>
 internal sealed record QueryAction(QueryService Service, string Name, QueryHandler Handler)
 {
-    /// <summary>What the action is done to; null for the account as a whole.</summary>
+    /// <summary>The target entity type, or null for account-level actions.</summary>
     public IdentityKind? Kind { get; init; }
 
-    /// <summary>Parameter with the name of what it is done to; one that holds an ARN ends in <c>Arn</c>.</summary>
+    /// <summary>The parameter that identifies the target. Its name ends in <c>Arn</c> if it contains an ARN.</summary>
     public string Parameter { get; init; } = "";
 
-    /// <summary>Parameter with the name that the action gives it, which takes the same right; null where it gives none.</summary>
+    /// <summary>The new-name parameter of a rename action, or null. The caller needs permission for both names.</summary>
     public string? NewName { get; init; }
 
-    /// <summary>The action whose right tags in the request take beside; null where there are none.</summary>
+    /// <summary>The additional permission required if the request includes tags, or null if the action accepts no tags.</summary>
     public string? TagAction { get; init; }
 
-    /// <summary>False for the actions that everybody may do, or that decide themselves.</summary>
+    /// <summary>False if the action is unrestricted or performs its own authorization.</summary>
     public bool NeedsPermission { get; init; } = true;
 
-    /// <summary>False for the action whose sender is known by other things than a signature.</summary>
+    /// <summary>False if the action authenticates the caller without a request signature.</summary>
     public bool IsSigned { get; init; } = true;
 
-    /// <summary>False for actions that answer nothing but that they were done.</summary>
+    /// <summary>False if the response has no result element.</summary>
     public bool HasResult { get; init; } = true;
 }
 
-/// <summary>Actions that belong together.</summary>
+/// <summary>A group of related IAM or STS actions.</summary>
 internal interface IQueryActions
 {
     IEnumerable<QueryAction> Actions { get; }
 }
 
-/// <summary>What an action answers: an error, or what stands in its result.</summary>
+/// <summary>An action's response: either an error or a callback that writes the result.</summary>
 internal sealed record QueryAnswer(QueryError? Error, Action<S3XmlWriter>? Result)
 {
     public static readonly QueryAnswer Done = new(null, null);

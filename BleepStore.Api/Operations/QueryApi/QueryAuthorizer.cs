@@ -9,10 +9,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi;
 
-/// <summary>Decides who may do what to the identities of an account: its root everything, its users and roles what their policies allow.</summary>
+/// <summary>Authorizes IAM and STS actions. The account root has full access; users and roles are limited by their policies.</summary>
 internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicies policies, TimeProvider time)
 {
-    /// <summary>Why the caller may not do it; null when it may.</summary>
+    /// <summary>Returns an error if the action is denied, or null if it is allowed.</summary>
     public async ValueTask<QueryError?> FindRefusalAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
     {
         if (!action.NeedsPermission)
@@ -22,7 +22,7 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
 
         if (action.Service == QueryService.Iam && request.Caller.Session is { Kind: SessionKind.Own or SessionKind.Federated })
         {
-            // Such a session has no say about identities: what it cannot do itself it could otherwise give to a new user.
+            // These sessions cannot call IAM, because they could escalate their privileges by creating a user.
             return QueryErrors.InvalidClientTokenId;
         }
 
@@ -50,7 +50,7 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
             : QueryErrors.AccessDenied.Because(
                 $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {resource} because no identity-based policy allows the {action} action");
 
-    // What it would be called afterwards: nobody renames into a name, or moves to a path, that it has no right to.
+    // Returns the ARN after a rename or path change. The caller also needs permission for that ARN.
     private async ValueTask<string?> NewResourceOfAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
     {
         if (request.Caller.HasAccountRights || action is not { NewName: { } parameter, Kind: { } kind } || request.Find(action.Parameter) is not { } name)
@@ -63,17 +63,17 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
             request.Caller.AccountNumber, kind, request.Find("NewPath") ?? current?.Path ?? "/", request.Find(parameter) ?? current?.Name ?? name);
     }
 
-    /// <summary>True when the caller's own policies allow an action.</summary>
+    /// <summary>Checks whether the caller's identity policies allow an action.</summary>
     public async ValueTask<bool> MayAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
         => await DecideAsync(request, action, resource, cancellationToken) == PolicyDecision.Allow;
 
-    /// <summary>What the caller's own policies say to an action.</summary>
+    /// <summary>Evaluates the caller's identity policies for an action.</summary>
     public async ValueTask<PolicyDecision> DecideAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
         => request.Caller.HasAccountRights
             ? PolicyDecision.Allow
             : (await policies.FindAsync(request.Caller, cancellationToken)).Decide(QuestionOf(request, action, resource));
 
-    /// <summary>The question that a policy is asked about a request.</summary>
+    /// <summary>Builds the policy evaluation input for a request.</summary>
     public PolicyQuestion QuestionOf(QueryRequest request, string action, string resource)
         => new(action, resource, PolicyCallers.Of(request.Caller), new QueryConditionKeys(request, time));
 
@@ -97,7 +97,7 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
 
         if (name is null)
         {
-            // Without a name a user means itself.
+            // UserName defaults to the calling user.
             return kind == IdentityKind.User && !action.Name.StartsWith("Create", StringComparison.Ordinal) ? request.Caller.Arn : "*";
         }
 

@@ -5,7 +5,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Api.Operations.QueryApi;
 
-/// <summary>What policies can ask about a request to IAM or STS.</summary>
+/// <summary>Provides policy condition keys for IAM and STS requests.</summary>
 internal sealed class QueryConditionKeys(QueryRequest request, TimeProvider time) : IConditionKeys
 {
     private const string PrincipalTag = "aws:principaltag/";

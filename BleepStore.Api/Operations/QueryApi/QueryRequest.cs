@@ -6,10 +6,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.QueryApi;
 
-/// <summary>A request to a query service.</summary>
-/// <param name="form">Its parameters.</param>
-/// <param name="sender">Who sent it; nobody for an action that is not signed.</param>
-/// <param name="incoming">The request that carried it.</param>
+/// <summary>An IAM or STS request.</summary>
+/// <param name="form">The request parameters.</param>
+/// <param name="sender">The caller, which is anonymous for unsigned actions.</param>
+/// <param name="incoming">The underlying HTTP request.</param>
 internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest incoming)
 {
     private const int DefaultPage = 100;
@@ -17,26 +17,26 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     private const int MaxTagKey = 128;
     private const int MaxTagValue = 256;
 
-    /// <summary>Who sent it, as far as a signature says.</summary>
+    /// <summary>The caller, which may be anonymous.</summary>
     public Caller Sender { get; } = sender;
 
-    /// <summary>Who signed it.</summary>
+    /// <summary>The authenticated caller. Valid only for signed requests.</summary>
     public Caller.Account Caller => (Caller.Account)Sender;
 
     public IncomingRequest Incoming { get; } = incoming;
 
-    /// <summary>Canonical id of the caller's account, which is what actions are about.</summary>
+    /// <summary>The canonical ID of the caller's account, in which actions operate.</summary>
     public string AccountId => Caller.AccountId;
 
     /// <summary>The value of a parameter; null when it is absent or empty.</summary>
     public string? Find(string name) => form[name] is { Length: > 0 } value ? value : null;
 
-    /// <summary>The value of a parameter that must be there, if only empty.</summary>
+    /// <summary>Reads a required parameter, which may be empty.</summary>
     /// <exception cref="QueryException">ValidationError: it is absent.</exception>
     public string Get(string name) => form[name] ?? throw Missing(name);
 
     /// <summary>The name of a user, group, role or policy, or null.</summary>
-    /// <exception cref="QueryException">ValidationError: no name could be so.</exception>
+    /// <exception cref="QueryException">ValidationError: the name is invalid.</exception>
     public string? FindName(string parameter, int maxLength = 128)
     {
         if (form[parameter] is not { } name)
@@ -56,10 +56,10 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     }
 
     /// <summary>The name of a user, group, role or policy.</summary>
-    /// <exception cref="QueryException">ValidationError: it is absent, or no name could be so.</exception>
+    /// <exception cref="QueryException">ValidationError: the name is missing or invalid.</exception>
     public string GetName(string parameter, int maxLength = 128) => FindName(parameter, maxLength) ?? throw Missing(parameter);
 
-    /// <summary>A path; <paramref name="fallback"/> where there is none.</summary>
+    /// <summary>Reads an IAM path, or returns <paramref name="fallback"/> if it is absent.</summary>
     /// <exception cref="QueryException">ValidationError: it does not begin and end with a slash.</exception>
     public string? FindPath(string parameter, string? fallback)
     {
@@ -70,7 +70,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
                 $"The specified value for {LowerFirst(parameter)} is invalid. It must begin and end with / and contain only alphanumeric characters and/or / characters."));
     }
 
-    /// <summary>The beginning that paths must have to be listed.</summary>
+    /// <summary>Reads the PathPrefix filter, which defaults to "/".</summary>
     /// <exception cref="QueryException">ValidationError: it does not begin with a slash.</exception>
     public string FindPathPrefix()
     {
@@ -79,8 +79,8 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
             : throw Invalid("PathPrefix", prefix, @"Member must satisfy regular expression pattern: \u002F[\u0021-\u007F]*");
     }
 
-    /// <summary>A whole number within bounds, or null.</summary>
-    /// <exception cref="QueryException">ValidationError: it is something else.</exception>
+    /// <summary>Reads an optional integer within an inclusive range.</summary>
+    /// <exception cref="QueryException">The value is not an integer or is out of range.</exception>
     public int? FindNumber(string parameter, int min, int max)
     {
         if (Find(parameter) is not { } text)
@@ -98,7 +98,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
             : number;
     }
 
-    /// <summary>How many items a page may hold.</summary>
+    /// <summary>The requested page size.</summary>
     public int MaxItems => FindNumber("MaxItems", 1, MaxPage) ?? DefaultPage;
 
     /// <summary>The elements of a list of maps: <c>Tags.member.1.Key</c>, <c>Tags.member.1.Value</c> …</summary>
@@ -116,7 +116,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
         }
     }
 
-    /// <summary>The elements of a list of texts: <c>TagKeys.member.1</c> …</summary>
+    /// <summary>Reads a string list, such as <c>TagKeys.member.1</c>, <c>TagKeys.member.2</c>.</summary>
     public IEnumerable<string> Texts(string list)
     {
         for (var number = 1; form[string.Create(CultureInfo.InvariantCulture, $"{list}.member.{number}")] is { } text; number++)
@@ -125,8 +125,8 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
         }
     }
 
-    /// <summary>The tags of a request.</summary>
-    /// <exception cref="QueryException">ValidationError or InvalidInput: one is none, or there are two of one key.</exception>
+    /// <summary>Reads and validates the Tags parameter.</summary>
+    /// <exception cref="QueryException">ValidationError or InvalidInput: a tag is invalid or a key is duplicated.</exception>
     public ImmutableArray<KeyValuePair<string, string>> Tags(int maxCount = 50)
     {
         var tags = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
@@ -154,8 +154,8 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
             : throw Invalid("tags", $"{tags.Count} tags", $"Member must have length less than or equal to {maxCount}");
     }
 
-    /// <summary>The keys of tags that a request names.</summary>
-    /// <exception cref="QueryException">ValidationError: there are too many, or no tag could have one of them.</exception>
+    /// <summary>Reads and validates the TagKeys parameter.</summary>
+    /// <exception cref="QueryException">ValidationError: there are too many keys or a key is invalid.</exception>
     public ImmutableArray<string> TagKeys(int maxCount)
     {
         ImmutableArray<string> keys = [.. Texts("TagKeys")];
@@ -187,11 +187,11 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
         }
     }
 
-    /// <summary>The error that AWS gives for a parameter that is missing.</summary>
+    /// <summary>Creates the AWS error for a missing parameter.</summary>
     public static QueryException Missing(string parameter) => new(QueryErrors.ValidationError.Because(
         $"1 validation error detected: Value null at '{LowerFirst(parameter)}' failed to satisfy constraint: Member must not be null"));
 
-    /// <summary>The error that AWS gives for a parameter that breaks a rule.</summary>
+    /// <summary>Creates the AWS error for a constraint violation.</summary>
     public static QueryException Invalid(string parameter, string value, string constraint) => new(QueryErrors.ValidationError.Because(
         $"1 validation error detected: Value '{value}' at '{LowerFirst(parameter)}' failed to satisfy constraint: {constraint}"));
 

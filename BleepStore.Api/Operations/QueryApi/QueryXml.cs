@@ -4,7 +4,7 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Operations.QueryApi;
 
-/// <summary>The XML that IAM and STS wrap their answers in.</summary>
+/// <summary>Writes the XML response envelope and common elements for IAM and STS.</summary>
 internal static class QueryXml
 {
     public static void Write(S3XmlWriter document, QueryService service, QueryAction? action, QueryAnswer answer, string requestId)
@@ -38,11 +38,11 @@ internal static class QueryXml
         document.End();
     }
 
-    /// <summary>A time as these services write it: ISO 8601, whole seconds.</summary>
+    /// <summary>Writes an ISO 8601 timestamp with second precision.</summary>
     public static void Time(this S3XmlWriter document, string name, DateTimeOffset time)
         => document.Element(name, time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture));
 
-    /// <summary>A list whose elements are called <c>member</c>.</summary>
+    /// <summary>Writes a list of <c>member</c> elements.</summary>
     public static void Members<T>(this S3XmlWriter document, string name, IEnumerable<T> items, Action<S3XmlWriter, T> write)
     {
         document.Start(name);
@@ -56,7 +56,7 @@ internal static class QueryXml
         document.End();
     }
 
-    /// <summary>Whether there is another page, and where it begins.</summary>
+    /// <summary>Writes the pagination elements.</summary>
     public static void Page(this S3XmlWriter document, string? nextMarker)
     {
         document.Element("IsTruncated", nextMarker is not null);

@@ -2,7 +2,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.QueryApi;
 
-/// <summary>What IAM and STS call what the verifier refuses; the signature shown to help is S3's alone.</summary>
+/// <summary>Maps S3 authentication errors to IAM and STS errors, omitting S3's signature diagnostics.</summary>
 internal static class SignatureErrors
 {
     public static QueryError Of(S3Error error) => error.Code switch

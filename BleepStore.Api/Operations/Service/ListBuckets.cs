@@ -40,7 +40,7 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
         var isTruncated = buckets.Length > limit;
         var page = isTruncated ? buckets[..limit] : buckets;
 
-        // As S3 has it: the region is told to those who page or filter, and left out of the answer that all clients have always known.
+        // As in S3, include BucketRegion only if the request has a pagination or filter parameter.
         var withRegion = Definition.OptionalQuery.Any(parameter => request.Query[parameter] is not null);
         var owner = (await metadata.FindAccountAsync(request.CallerId, cancellationToken))?.DisplayName ?? request.CallerId;
         return S3Response.OfXml(writer =>

@@ -13,7 +13,7 @@ internal sealed class AbortMultipartUpload(IMetadataStore metadata, Authorizer a
 {
     public static S3OperationDefinition Definition { get; } = new("AbortMultipartUpload", "DELETE", S3Resource.Object)
     {
-        Summary = "Ends an upload without an object; its parts are freed.",
+        Summary = "Aborts a multipart upload and deletes its parts.",
         IsMultipart = true,
         Query = ["uploadId"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],

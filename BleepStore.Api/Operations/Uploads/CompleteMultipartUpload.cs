@@ -23,7 +23,7 @@ internal sealed class CompleteMultipartUpload(
 
     public static S3OperationDefinition Definition { get; } = new("CompleteMultipartUpload", "POST", S3Resource.Object)
     {
-        Summary = "Makes an object of listed parts without copying a byte.",
+        Summary = "Assembles the listed parts into an object without copying data.",
         IsMultipart = true,
         Query = ["uploadId"],
         OptionalHeaders =
@@ -56,7 +56,7 @@ internal sealed class CompleteMultipartUpload(
 
     private async Task<S3Response> CompleteAsync(S3Request request, PartList list, Commands.WriteCondition condition, CancellationToken cancellationToken)
     {
-        // An upload that is aborted meanwhile keeps the rows of its parts until the command has said so.
+        // Register as a reader so that a concurrent abort cannot remove the part rows before the command runs.
         using var reader = readers.Enter(metadata.PublishedSequence);
         if (await PartParameters.FindUploadAsync(metadata, request, cancellationToken) is not { } upload)
         {
@@ -122,7 +122,7 @@ internal sealed class CompleteMultipartUpload(
             : S3Errors.InvalidRequest.Because(string.Create(
                 CultureInfo.InvariantCulture, $"The provided 'x-amz-mp-object-size' header value {announced} does not match what was computed: {size}"));
 
-    /// <summary>The same Complete again within a day gets the same answer, whatever became of the object since.</summary>
+    /// <summary>Replays the original response for an identical request within 24 hours, even if the object has since changed.</summary>
     private async ValueTask<S3Response> RepeatAsync(S3Request request, PartList list, CancellationToken cancellationToken)
     {
         var uploadId = request.Query["uploadId"] ?? "";

@@ -13,7 +13,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata) : IS3Operati
 {
     public static S3OperationDefinition Definition { get; } = new("ListMultipartUploads", "GET", S3Resource.Bucket)
     {
-        Summary = "Lists the open uploads of a bucket.",
+        Summary = "Lists a bucket's in-progress multipart uploads.",
         IsMultipart = true,
         Query = ["uploads"],
         OptionalQuery = ["prefix", "delimiter", "key-marker", "upload-id-marker", "max-uploads", "encoding-type"],
@@ -48,7 +48,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata) : IS3Operati
             writer.Element("KeyMarker", listing.Encode(keyMarker));
             writer.Element("UploadIdMarker", uploadIdMarker);
 
-            // The markers are those of the last upload also where no page follows, as the examples of AWS show.
+            // As in the AWS examples, the markers identify the last upload even on the final page.
             var last = page.IsTruncated || page.Uploads.IsEmpty ? null : page.Uploads[^1];
             writer.Element("NextKeyMarker", listing.Encode(page.NextKeyMarker ?? last?.Key ?? ""));
             writer.Element("NextUploadIdMarker", page.NextUploadIdMarker ?? last?.UploadId ?? "");

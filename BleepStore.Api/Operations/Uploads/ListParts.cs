@@ -15,7 +15,7 @@ internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer) 
 {
     public static S3OperationDefinition Definition { get; } = new("ListParts", "GET", S3Resource.Object)
     {
-        Summary = "Lists the parts that an open upload has.",
+        Summary = "Lists the parts of an in-progress multipart upload.",
         IsMultipart = true,
         Query = ["uploadId"],
         OptionalQuery = ["max-parts", "part-number-marker", "encoding-type"],

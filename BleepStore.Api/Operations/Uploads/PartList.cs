@@ -12,13 +12,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Uploads;
 
-/// <summary>One part as CompleteMultipartUpload lists it.</summary>
+/// <summary>A part listed in a CompleteMultipartUpload request.</summary>
 /// <param name="Number">1 to 10,000.</param>
 /// <param name="ETag">ETag without quotes.</param>
 /// <param name="Checksums">Checksums the client sent, by algorithm, in base64.</param>
 internal sealed record ListedPart(int Number, string ETag, ImmutableArray<(ChecksumAlgorithm Algorithm, string Value)> Checksums);
 
-/// <summary>The part list of CompleteMultipartUpload, held against the parts that were uploaded.</summary>
+/// <summary>Parses the CompleteMultipartUpload part list and validates it against the uploaded parts.</summary>
 internal sealed class PartList
 {
     private PartList(ImmutableArray<ListedPart> parts) => Parts = parts;
@@ -48,7 +48,7 @@ internal sealed class PartList
         return new PartList(parts);
     }
 
-    /// <summary>By which the same list is recognised when it comes again.</summary>
+    /// <summary>Hashes the list so that a retried request can be recognized.</summary>
     public byte[] Digest()
     {
         var text = new StringBuilder();
@@ -60,10 +60,7 @@ internal sealed class PartList
         return SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString()));
     }
 
-    /// <summary>
-    /// Refuses a list with checksums of another algorithm than the upload names, and one without those that a composite checksum is made of: the
-    /// client says what it uploaded, part by part.
-    /// </summary>
+    /// <summary>Verifies that the listed checksums use the upload's algorithm. For a composite checksum, every part must include one.</summary>
     /// <exception cref="S3Exception">BadDigest or InvalidRequest.</exception>
     public void RequireChecksums(UploadRecord upload)
     {
@@ -91,7 +88,7 @@ internal sealed class PartList
         }
     }
 
-    /// <summary>The uploaded parts that are listed, in order, when all is right with them.</summary>
+    /// <summary>Validates the listed parts and returns their records in order.</summary>
     /// <exception cref="S3Exception">InvalidPart or EntityTooSmall.</exception>
     public ImmutableArray<PartRecord> Match(UploadRecord upload, IReadOnlyDictionary<int, PartRecord> uploaded)
     {
@@ -126,7 +123,7 @@ internal sealed class PartList
         return matched.DrainToImmutable();
     }
 
-    /// <summary>The ETag of the object: the MD5 of the parts' MD5s, and their number.</summary>
+    /// <summary>Computes the multipart ETag: the MD5 of the part MD5s, followed by the part count.</summary>
     public static string ETagOf(ImmutableArray<PartRecord> parts)
     {
         using var md5 = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
@@ -138,7 +135,7 @@ internal sealed class PartList
         return string.Create(CultureInfo.InvariantCulture, $"{Convert.ToHexStringLower(md5.GetHashAndReset())}-{parts.Length}");
     }
 
-    /// <summary>Refuses a gap among the parts of an upload that names an algorithm: S3 counts such parts from one on.</summary>
+    /// <summary>Requires consecutive part numbers starting at 1 if the upload specifies a checksum algorithm, as S3 does.</summary>
     /// <exception cref="S3Exception">InvalidPartOrder.</exception>
     public void RequireConsecutive(UploadRecord upload)
     {
@@ -149,8 +146,8 @@ internal sealed class PartList
     }
 
     /// <summary>
-    /// The checksum of the object from those of its parts: of the algorithm that the upload names, else CRC64NVME, whatever its parts were sent
-    /// with. Null where a part has none such, which one that was uploaded before both were kept may not, and where SSE-KMS or SSE-C hides the bytes.
+    /// Combines part checksums using the upload's algorithm, which defaults to CRC64NVME. Returns null if a part lacks that checksum, as legacy parts
+    /// may, or if an SSE-KMS or SSE-C upload specified no algorithm.
     /// </summary>
     public static ChecksumRecord? ChecksumOf(UploadRecord upload, ImmutableArray<PartRecord> parts)
         => upload.ChecksumAlgorithm != 0
@@ -159,8 +156,8 @@ internal sealed class PartList
             : Combine(ChecksumAlgorithm.Crc64Nvme, ChecksumType.FullObject, parts, part => part.WholeChecksum ?? part.Checksum);
 
     /// <summary>
-    /// Refuses a checksum of the whole object that the client sent and that is not the one of its parts. Where the upload names no algorithm, S3
-    /// takes one of another algorithm than its own as if it were not there; here it is compared when the parts can tell it.
+    /// Verifies the client's object checksum against the parts. If the upload specified no algorithm, S3 ignores non-default algorithms; BleepStore
+    /// verifies them when they can be computed from the part checksums.
     /// </summary>
     /// <exception cref="S3Exception">BadDigest or InvalidRequest.</exception>
     public static void CheckWhole(Requests.S3Request request, UploadRecord upload, ChecksumRecord? checksum, ImmutableArray<PartRecord> parts)
@@ -189,7 +186,7 @@ internal sealed class PartList
         }
     }
 
-    /// <summary>Refuses more than one checksum of the whole object, and one that could be none: <c>base64</c>, with the number of parts behind it or not.</summary>
+    /// <summary>Allows at most one object checksum header, which must be Base64 with an optional part count suffix.</summary>
     /// <exception cref="S3Exception">InvalidRequest.</exception>
     public static void CheckChecksumHeaders(Requests.S3Request request)
     {

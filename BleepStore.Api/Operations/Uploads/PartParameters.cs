@@ -7,7 +7,7 @@ using Commands = BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Operations.Uploads;
 
-/// <summary>The parameters that name an upload and a part of it.</summary>
+/// <summary>Resolves the uploadId and partNumber request parameters.</summary>
 internal static class PartParameters
 {
     /// <summary>The part number of UploadPart and UploadPartCopy.</summary>
@@ -21,10 +21,10 @@ internal static class PartParameters
     }
 
     /// <summary>
-    /// The open upload that the request names for this bucket and key; null when there is none. Who may write to the bucket may still not touch
-    /// the uploads of others: they are their initiator's and the bucket owner's.
+    /// Finds the requested in-progress upload, or returns null. Only the initiator and the bucket owner can access it; write permission on the bucket
+    /// is not sufficient.
     /// </summary>
-    /// <exception cref="S3Exception">AccessDenied: somebody else's upload.</exception>
+    /// <exception cref="S3Exception">AccessDenied: the upload belongs to another account.</exception>
     public static async ValueTask<UploadRecord?> FindUploadAsync(IMetadataStore metadata, S3Request request, CancellationToken cancellationToken)
     {
         var upload = await metadata.FindUploadAsync(request.Bucket.BucketId, request.Key, request.Query["uploadId"] ?? "", cancellationToken);
@@ -33,8 +33,8 @@ internal static class PartParameters
             : throw new S3Exception(S3Errors.AccessDenied);
     }
 
-    /// <summary>The upload as above, also for those whom a policy lets end or look at the uploads of others; a list of access control lets nobody.</summary>
-    /// <exception cref="S3Exception">AccessDenied: somebody else's upload.</exception>
+    /// <summary>Finds the requested upload, also allowing callers that a policy authorizes to abort or list it. ACL grants are not sufficient.</summary>
+    /// <exception cref="S3Exception">AccessDenied: the upload belongs to another account.</exception>
     public static async ValueTask<UploadRecord?> FindUploadAsync(
         IMetadataStore metadata, Authorizer authorizer, S3Request request, CancellationToken cancellationToken)
     {
@@ -50,7 +50,7 @@ internal static class PartParameters
             : throw new S3Exception(S3Errors.AccessDenied);
     }
 
-    /// <summary>The command that stores a part for the upload of a request.</summary>
+    /// <summary>Builds the command that commits a part.</summary>
     public static Commands.PutPart Put(S3Request request, PartRecord part, ReadOnlyMemory<byte> inlineBody, TimeProvider time) => new()
     {
         Event = request.Event,

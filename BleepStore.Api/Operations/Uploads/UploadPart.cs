@@ -16,7 +16,7 @@ internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, Encr
 {
     public static S3OperationDefinition Definition { get; } = new("UploadPart", "PUT", S3Resource.Object)
     {
-        Summary = "Stores one part of an upload, in place of an earlier one of that number.",
+        Summary = "Uploads a part, replacing any existing part with the same number.",
         IsMultipart = true,
         Query = ["partNumber", "uploadId"],
         OptionalHeaders = [.. ObjectHeaders.Integrity, .. EncryptionHeaders.OfCustomerKey, "x-amz-expected-bucket-owner"],

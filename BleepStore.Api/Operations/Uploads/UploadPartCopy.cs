@@ -19,7 +19,7 @@ internal sealed class UploadPartCopy(
 
     public static S3OperationDefinition Definition { get; } = new("UploadPartCopy", "PUT", S3Resource.Object)
     {
-        Summary = "Makes a part of an upload of the bytes of an object, or of one range of them.",
+        Summary = "Creates a part by copying an object or a byte range.",
         IsMultipart = true,
         Query = ["partNumber", "uploadId"],
         Header = CopySource.Header,
@@ -45,7 +45,7 @@ internal sealed class UploadPartCopy(
             return refusal;
         }
 
-        var source = request.SourceObject ?? throw new InvalidOperationException("A missing source was refused before.");
+        var source = request.SourceObject ?? throw new InvalidOperationException("The copy source is missing after validation.");
         var range = ReadRange(request, source.Size);
         if (range.Length > S3Limits.MaxCopyBytes)
         {
@@ -63,8 +63,10 @@ internal sealed class UploadPartCopy(
             => (await CopyAsync(request, source, range, upload, number, decryption?.Key, encryption, cancellationToken)).WithEncryption(encryption));
     }
 
-    /// <summary>The range to copy: strict, unlike that of a read.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: not <c>bytes=first-last</c>, or longer than the source; InvalidRequest: behind its end.</exception>
+    /// <summary>Parses the source range. Unlike GetObject, this rejects malformed ranges.</summary>
+    /// <exception cref="S3Exception">
+    /// InvalidArgument if the range is malformed or ends past the source; InvalidRequest if it starts past the source.
+    /// </exception>
     private static ByteRange ReadRange(S3Request request, long size)
     {
         if (request.Header(RangeHeader) is not { } header)

@@ -9,8 +9,8 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Operations.Website;
 
 /// <summary>
-/// Serves a bucket to browsers, as its website configuration says: https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteEndpoints.html.
-/// Whoever asks has the rights of nobody in particular; each object is read through the same authoriser as in any other request.
+/// Serves a bucket as a static website. Every object read goes through normal authorization as an anonymous request. See
+/// https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteEndpoints.html
 /// </summary>
 internal sealed class WebsiteAnswers(IMetadataStore metadata, VerifiedRequest.Verifier verifier, Authorizer authorizer, ObjectRead read)
 {
@@ -77,7 +77,7 @@ internal sealed class WebsiteAnswers(IMetadataStore metadata, VerifiedRequest.Ve
             : Redirected(document) ?? S3Response.OfContent(error.Status, document.Content, document.ContentLength ?? 0, document.Reads).WithAll(document).WithError(error);
     }
 
-    /// <summary>The redirect that an object stands for; null for one that is shown itself.</summary>
+    /// <summary>Returns the object's website redirect, or null if it has none.</summary>
     private static S3Response? Redirected(S3Response page)
     {
         foreach (var (name, value) in page.Headers)
@@ -92,7 +92,7 @@ internal sealed class WebsiteAnswers(IMetadataStore metadata, VerifiedRequest.Ve
         return null;
     }
 
-    /// <summary>What GetObject or HeadObject would answer to nobody in particular.</summary>
+    /// <summary>Performs an anonymous GetObject or HeadObject request.</summary>
     private async ValueTask<S3Response> ReadAsync(
         IncomingRequest request, string key, string method, bool withHeaders, CancellationToken cancellationToken)
     {
@@ -105,7 +105,7 @@ internal sealed class WebsiteAnswers(IMetadataStore metadata, VerifiedRequest.Ve
             }
         }
 
-        // What only policies look at: who asks, from where, coming from which page.
+        // Forward the client details that policy conditions use.
         headers["User-Agent"] = request.Headers.UserAgent;
         headers["Referer"] = request.Headers.Referer;
         var asked = new IncomingRequest

@@ -6,13 +6,13 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace BleepStore.Api.Operations.Website;
 
-/// <summary>The page that a website shows for an error that it has no document for.</summary>
+/// <summary>The default website error page, used when no custom error document is available.</summary>
 internal static class WebsitePage
 {
-    /// <summary>The answer with the page; whatever came from the client is escaped in it.</summary>
-    /// <param name="error">What went wrong.</param>
+    /// <summary>Builds the error response, HTML-encoding all client input.</summary>
+    /// <param name="error">The error to display.</param>
     /// <param name="request">The request.</param>
-    /// <param name="errorDocument">What went wrong with the bucket's own error document; null where it has none.</param>
+    /// <param name="errorDocument">The error that occurred while reading the custom error document, if any.</param>
     public static S3Response Of(S3Error error, IncomingRequest request, S3Error? errorDocument = null)
     {
         var title = $"{error.Status} {ReasonPhrases.GetReasonPhrase(error.Status)}";
@@ -32,7 +32,7 @@ internal static class WebsitePage
             .WithError(error);
     }
 
-    /// <summary>Adds the headers by which programs know an error of a website.</summary>
+    /// <summary>Adds machine-readable error headers.</summary>
     public static S3Response WithError(this S3Response response, S3Error error)
         => response.With("x-amz-error-code", error.Code).With("x-amz-error-message", error.Message);
 

@@ -3,13 +3,11 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.Website;
 
-/// <summary>Where the rules of a website send a request.</summary>
+/// <summary>Applies website routing rules and builds redirects.</summary>
 internal static class WebsiteRouting
 {
-    /// <summary>The redirect of the first rule that fits; null where none does.</summary>
-    /// <param name="website">The website.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="errorCode">The error it would be answered with; null before that is known.</param>
+    /// <summary>Returns the redirect for the first matching rule, or null.</summary>
+    /// <param name="errorCode">The HTTP error status, or null if the object has not been read yet.</param>
     public static S3Response? Find(WebsiteConfiguration website, IncomingRequest request, int? errorCode)
     {
         var key = request.Key ?? "";
@@ -24,11 +22,11 @@ internal static class WebsiteRouting
         return null;
     }
 
-    /// <summary>Sends every request to the same path elsewhere.</summary>
+    /// <summary>Redirects to the same path on another host.</summary>
     public static S3Response ToOtherSite(IncomingRequest request, WebsiteRedirect redirect)
         => Redirect(request, redirect, Encode(request.Key ?? ""));
 
-    /// <summary>Sends a browser that left out the slash of a directory there.</summary>
+    /// <summary>Redirects to the directory path with a trailing slash.</summary>
     public static S3Response ToDirectory(string key)
         => S3Response.Redirect(StatusCodes.Status302Found).With("Location", $"/{Encode(key)}/");
 

@@ -7,8 +7,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
 /// <summary>
-/// Access keys: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateAccessKey.html and its neighbours. The secret is shown by the
-/// action that makes it, and by nothing else.
+/// IAM access key actions. Only CreateAccessKey returns the secret. See https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateAccessKey.html
 /// </summary>
 internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore credentials) : IQueryActions
 {
@@ -125,7 +124,7 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
             : throw new QueryException(QueryErrors.NoSuchEntity.Because($"The Access Key with id {accessKey} cannot be found."));
     }
 
-    // Without a name: whoever asks, which may be the root of the account.
+    // UserName defaults to the caller, which may be the account root.
     private static (IdentityKind Kind, string Name) OwnerOf(QueryRequest request)
         => request.FindName(Name) is { } name ? (IdentityKind.User, name)
             : request.Caller.User is { } user ? (IdentityKind.User, user)

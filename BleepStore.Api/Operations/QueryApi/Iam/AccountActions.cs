@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>What IAM tells of an account as a whole: https://docs.aws.amazon.com/IAM/latest/APIReference/API_GetAccountSummary.html</summary>
+/// <summary>Account-level IAM actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_GetAccountSummary.html</summary>
 internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
 {
     public IEnumerable<QueryAction> Actions =>
@@ -13,7 +13,7 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
         new(QueryService.Iam, "ListAccountAliases", ListAliasesAsync),
     ];
 
-    // Accounts have display names here, and no aliases.
+    // Account aliases are not supported.
     private static ValueTask<QueryAnswer> ListAliasesAsync(QueryRequest request, CancellationToken cancellationToken)
         => ValueTask.FromResult(QueryAnswer.Of(xml =>
         {
@@ -65,11 +65,11 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
         ("PolicySizeQuota", IamLimits.MaxManagedPolicyCharacters), ("AssumeRolePolicySizeQuota", IamLimits.MaxTrustPolicyCharacters),
         ("VersionsPerPolicyQuota", 1), ("PolicyVersionsInUseQuota", IamLimits.MaxPolicies),
 
-        // Session tokens are good in every region.
+        // Session tokens are valid in every region.
         ("GlobalEndpointTokenVersion", 2),
     ];
 
-    // What an account cannot have here. Its quotas are those of AWS all the same: to who watches how far they are used up, 0 of 0 is an alarm.
+    // Unsupported resources still report AWS quotas, because quota monitors would alert on 0 of 0.
     private static readonly (string Key, int Value)[] Absent =
     [
         ("MFADevices", 0), ("MFADevicesInUse", 0), ("AccountMFAEnabled", 0), ("AccountPasswordPresent", 0), ("AccountSigningCertificatesPresent", 0),

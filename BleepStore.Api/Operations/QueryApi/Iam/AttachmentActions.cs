@@ -8,10 +8,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>
-/// Managed policies attached to users, groups and roles: https://docs.aws.amazon.com/IAM/latest/APIReference/API_AttachUserPolicy.html and its
-/// neighbours.
-/// </summary>
+/// <summary>IAM policy attachment actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_AttachUserPolicy.html</summary>
 internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider time) : IQueryActions
 {
     public IEnumerable<QueryAction> Actions
@@ -75,7 +72,7 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
         });
     }
 
-    // Who is attached stands in the records of the attached: a page of an uncommon question walks them.
+    // Attachments are stored on each identity. This action is rare, so it scans all identities for every page.
     private async ValueTask<QueryAnswer> ListEntitiesAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Groups and their members: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateGroup.html and its neighbours.</summary>
+/// <summary>IAM group and membership actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateGroup.html</summary>
 internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages, TimeProvider time) : IQueryActions
 {
     private const string Name = "GroupName";

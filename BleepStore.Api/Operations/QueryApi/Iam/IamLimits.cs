@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>All limits of IAM, with AWS's numbers: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_iam-quotas.html</summary>
+/// <summary>IAM quotas, matching AWS: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_iam-quotas.html</summary>
 internal static class IamLimits
 {
     public const int MaxUsers = 5000;
@@ -29,7 +29,7 @@ internal static class IamLimits
     public const int MinSessionSeconds = 3600;
     public const int MaxSessionSeconds = 43_200;
 
-    /// <summary>How many of a kind an account may have.</summary>
+    /// <summary>Returns the per-account quota for an entity type.</summary>
     public static int Of(IdentityKind kind) => kind switch
     {
         IdentityKind.User => MaxUsers,

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>What names, paths, versions and tags of identities may look like, wherever they come from.</summary>
+/// <summary>Validates the syntax of IAM names, paths, policy version IDs and tags.</summary>
 internal static partial class IamNames
 {
     private const int MaxPath = 512;
@@ -11,10 +11,10 @@ internal static partial class IamNames
 
     public static bool IsPath(string text) => text.Length <= MaxPath && PathPattern().IsMatch(text);
 
-    /// <summary>True when all characters may stand in a tag.</summary>
+    /// <summary>Checks that the text contains only characters allowed in tags.</summary>
     public static bool IsTag(string text) => TagPattern().IsMatch(text);
 
-    /// <summary>True when a version of a policy could be called so.</summary>
+    /// <summary>Checks that the text is a well-formed policy version ID.</summary>
     public static bool IsVersion(string text) => VersionPattern().IsMatch(text);
 
     [GeneratedRegex(@"^v[1-9][0-9]*(\.[A-Za-z0-9-]*)?\z", RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]

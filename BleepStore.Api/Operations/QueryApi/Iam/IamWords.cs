@@ -6,10 +6,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>The sentences and checks that several actions of IAM share.</summary>
+/// <summary>Errors and validation shared by IAM actions.</summary>
 internal static class IamWords
 {
-    /// <summary>The error of an identity that is not there.</summary>
     public static QueryError NoSuch(IdentityKind kind, string name) => QueryErrors.NoSuchEntity.Because(kind switch
     {
         IdentityKind.Policy => $"Policy {name} was not found.",
@@ -17,7 +16,6 @@ internal static class IamWords
         _ => $"The {NameOf(kind)} with name {name} cannot be found.",
     });
 
-    /// <summary>The error of a name that is taken.</summary>
     public static QueryError Exists(IdentityKind kind, string name) => QueryErrors.EntityAlreadyExists.Because(kind switch
     {
         IdentityKind.Policy => $"A policy called {name} already exists. Duplicate names are not allowed.",
@@ -25,7 +23,7 @@ internal static class IamWords
         _ => $"{Capital(NameOf(kind))} with name {name} already exists.",
     });
 
-    /// <summary>The error that a command's status means for the identity it names; null when it was done.</summary>
+    /// <summary>Maps a command status to an IAM error, or to null on success.</summary>
     public static QueryError? ErrorOf(IdentityStatus status, IdentityKind kind, string name) => status switch
     {
         IdentityStatus.Done => null,
@@ -44,12 +42,12 @@ internal static class IamWords
         _ => "policy",
     };
 
-    /// <summary>A policy document from a parameter, checked.</summary>
-    /// <exception cref="QueryException">ValidationError: it is missing or far too long. MalformedPolicyDocument: it is no policy of that kind.</exception>
+    /// <summary>Reads and validates a policy document parameter.</summary>
+    /// <exception cref="QueryException">ValidationError if the document is missing or too long; MalformedPolicyDocument if it is invalid.</exception>
     public static string GetDocument(this QueryRequest request, string parameter, PolicyKind kind) => request.GetDocument(parameter, kind, out _);
 
-    /// <summary>The same, with what it says.</summary>
-    /// <exception cref="QueryException">ValidationError: it is missing or far too long. MalformedPolicyDocument: it is no policy of that kind.</exception>
+    /// <summary>Reads and validates a policy document parameter, and also returns the parsed policy.</summary>
+    /// <exception cref="QueryException">ValidationError if the document is missing or too long; MalformedPolicyDocument if it is invalid.</exception>
     public static string GetDocument(this QueryRequest request, string parameter, PolicyKind kind, out PolicyDocument policy)
     {
         var document = request.Get(parameter);
@@ -69,22 +67,22 @@ internal static class IamWords
         }
     }
 
-    /// <summary>How many characters of a document count.</summary>
+    /// <summary>Returns the size that counts toward quotas, which excludes whitespace.</summary>
     public static int SizeOf(string document) => document.Count(c => !char.IsWhiteSpace(c));
 
-    /// <summary>A document as IAM gives it back.</summary>
+    /// <summary>URL-encodes a policy document for an IAM response.</summary>
     public static string Escape(string document) => Uri.EscapeDataString(document);
 
-    /// <summary>The command that makes an identity, within the quota of its account.</summary>
+    /// <summary>Builds a command that creates an identity, subject to the account quota.</summary>
     public static CreateIdentity Creation(IdentityRecord identity)
         => new() { Time = identity.CreatedAt, Identity = identity, Limit = IamLimits.Of(identity.Kind) };
 
-    /// <summary>The error that the status of <see cref="Creation"/> means; null when it was done.</summary>
+    /// <summary>Maps the result of <see cref="Creation"/> to an IAM error, or to null on success.</summary>
     public static QueryError? ErrorOfCreation(IdentityStatus status, IdentityRecord identity) => status == IdentityStatus.LimitExceeded
         ? QueryErrors.LimitExceeded.Because($"Cannot exceed quota for {PluralOf(identity.Kind)}PerAccount: {IamLimits.Of(identity.Kind)}")
         : ErrorOf(status, identity.Kind, identity.Name);
 
-    /// <summary>Deletes an identity; the refusal says what stands in the way, one thing at a time.</summary>
+    /// <summary>Deletes an identity, or reports the first dependency that prevents deletion.</summary>
     public static async ValueTask<QueryAnswer> DeleteIdentityAsync(
         this IMetadataStore metadata, DeleteIdentity command, string shownName, CancellationToken cancellationToken)
     {

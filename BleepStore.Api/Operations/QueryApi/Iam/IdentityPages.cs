@@ -7,12 +7,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Pages of lists: of identities from the store, and of what a record holds.</summary>
+/// <summary>Paginates IAM list responses.</summary>
 internal sealed class IdentityPages(IMetadataStore metadata)
 {
     private const int Rows = 500;
 
-    /// <summary>One page of the identities of a kind that a rule takes.</summary>
+    /// <summary>Reads one page of identities that match a predicate.</summary>
     public async ValueTask<(ImmutableArray<IdentityRecord> Items, string? NextMarker)> ListAsync(
         QueryRequest request, IdentityKind kind, Func<IdentityRecord, bool> takes, CancellationToken cancellationToken)
     {
@@ -45,7 +45,7 @@ internal sealed class IdentityPages(IMetadataStore metadata)
         }
     }
 
-    /// <summary>One page of items in order of their name.</summary>
+    /// <summary>Returns one page of an in-memory collection, sorted by name.</summary>
     public static (ImmutableArray<T> Items, string? NextMarker) Page<T>(QueryRequest request, IEnumerable<T> all, Func<T, string> nameOf)
     {
         var (limit, after) = (request.MaxItems, FindMarker(request));

@@ -6,10 +6,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Users, groups, roles and managed policies as IAM writes them.</summary>
+/// <summary>Serializes users, groups, roles and managed policies as IAM XML.</summary>
 internal static class IdentityXml
 {
-    /// <summary>The elements of a user.</summary>
     public static void User(S3XmlWriter document, IdentityRecord user)
     {
         document.Element("Path", user.Path);
@@ -19,14 +18,12 @@ internal static class IdentityXml
         document.Time("CreateDate", user.CreatedAt);
     }
 
-    /// <summary>The elements of a user with its tags.</summary>
     public static void UserWithTags(S3XmlWriter document, IdentityRecord user)
     {
         User(document, user);
         Tags(document, user);
     }
 
-    /// <summary>The elements of a group.</summary>
     public static void Group(S3XmlWriter document, IdentityRecord group)
     {
         document.Element("Path", group.Path);
@@ -36,7 +33,7 @@ internal static class IdentityXml
         document.Time("CreateDate", group.CreatedAt);
     }
 
-    /// <summary>The elements of a role that it has from the start.</summary>
+    /// <summary>Writes a role without its description or maximum session duration.</summary>
     public static void RoleWithoutSettings(S3XmlWriter document, IdentityRecord role)
     {
         document.Element("Path", role.Path);
@@ -47,7 +44,6 @@ internal static class IdentityXml
         document.Element("AssumeRolePolicyDocument", IamWords.Escape(role.Document ?? ""));
     }
 
-    /// <summary>The elements of a role.</summary>
     public static void Role(S3XmlWriter document, IdentityRecord role)
     {
         RoleWithoutSettings(document, role);
@@ -55,14 +51,12 @@ internal static class IdentityXml
         document.Element("MaxSessionDuration", role.MaxSessionSeconds);
     }
 
-    /// <summary>The elements of a role with its tags.</summary>
     public static void RoleWithTags(S3XmlWriter document, IdentityRecord role)
     {
         Role(document, role);
         Tags(document, role);
     }
 
-    /// <summary>The elements of a managed policy.</summary>
     public static void Policy(S3XmlWriter document, ManagedPolicy policy)
     {
         document.Element("PolicyName", policy.Name);
@@ -77,7 +71,7 @@ internal static class IdentityXml
         document.Time("UpdateDate", policy.CreatedAt);
     }
 
-    /// <summary>A managed policy with what is told of one alone.</summary>
+    /// <summary>Writes a managed policy with the description and tags that listings omit.</summary>
     public static void PolicyWithTags(S3XmlWriter document, ManagedPolicy policy)
     {
         Policy(document, policy);
@@ -85,7 +79,7 @@ internal static class IdentityXml
         Tags(document, policy.Tags);
     }
 
-    /// <summary>The tags of an identity; nothing where it has none.</summary>
+    /// <summary>Writes an identity's tags, omitting the element if there are none.</summary>
     public static void Tags(S3XmlWriter document, IdentityRecord identity)
     {
         if (!identity.Tags.IsEmpty)

@@ -6,9 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>
-/// Inline policies of users, groups and roles: https://docs.aws.amazon.com/IAM/latest/APIReference/API_PutUserPolicy.html and its neighbours.
-/// </summary>
+/// <summary>IAM inline policy actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_PutUserPolicy.html</summary>
 internal sealed class InlinePolicyActions(IMetadataStore metadata, TimeProvider time) : IQueryActions
 {
     private const string Policy = "PolicyName";

@@ -8,7 +8,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
 /// <summary>
-/// Managed policies, with one version each: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreatePolicy.html and its neighbours.
+/// IAM managed policy actions. Each policy has a single version. See https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreatePolicy.html
 /// </summary>
 internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider time) : IQueryActions
 {

@@ -6,18 +6,15 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Finds the managed policy that a request names by its ARN.</summary>
+/// <summary>Resolves managed policies by ARN.</summary>
 internal static class ManagedPolicyLookup
 {
     private const int MinArnLength = 20;
     private const int MaxArnLength = 2048;
 
-    /// <summary>The policy of the parameter <c>PolicyArn</c>: one of the caller's account, or of every account.</summary>
-    /// <param name="metadata">Where policies are.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <param name="version">The version that is asked for, which the refusal names.</param>
-    /// <exception cref="QueryException">NoSuchEntity; ValidationError or InvalidInput for what is no ARN of a policy.</exception>
+    /// <summary>Resolves <c>PolicyArn</c> to an AWS managed policy or a policy in the caller's account.</summary>
+    /// <param name="version">The requested version, used in error messages.</param>
+    /// <exception cref="QueryException">NoSuchEntity if the policy does not exist; ValidationError or InvalidInput if the ARN is invalid.</exception>
     public static async ValueTask<ManagedPolicy> GetManagedPolicyAsync(
         this IMetadataStore metadata, QueryRequest request, CancellationToken cancellationToken, string? version = null)
     {
@@ -34,7 +31,7 @@ internal static class ManagedPolicyLookup
                     : QueryErrors.InvalidInput.Because($"ARN {arn} is not valid."));
     }
 
-    /// <summary>The policy of an ARN, as an account sees it, or null.</summary>
+    /// <summary>Returns the policy if it exists and is visible to the account; otherwise, null.</summary>
     public static async ValueTask<ManagedPolicy?> FindManagedPolicyAsync(
         this IMetadataStore metadata, string accountId, string arn, CancellationToken cancellationToken)
     {

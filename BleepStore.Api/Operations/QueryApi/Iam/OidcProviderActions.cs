@@ -8,10 +8,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>OpenID Connect providers: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateOpenIDConnectProvider.html and its neighbours.</summary>
+/// <summary>IAM OIDC provider actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateOpenIDConnectProvider.html</summary>
 internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirectory accounts, OidcSettings settings, TimeProvider time) : IQueryActions
 {
-    /// <summary>Parameter with the ARN of a provider.</summary>
+    /// <summary>The request parameter that contains the provider ARN.</summary>
     public const string Arn = "OpenIDConnectProviderArn";
 
     private const string ClientId = "ClientID";
@@ -30,8 +30,8 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
         Of("UpdateOpenIDConnectProviderThumbprint", SetThumbprintsAsync) with { HasResult = false },
     ];
 
-    /// <summary>Name of the provider that a request is about, by its ARN.</summary>
-    /// <exception cref="QueryException">ValidationError: it has none. InvalidInput: it is no provider's. NoSuchEntity: it is another account's.</exception>
+    /// <summary>Extracts the provider name from the ARN in the request.</summary>
+    /// <exception cref="QueryException">The ARN is missing (ValidationError), malformed (InvalidInput) or in another account (NoSuchEntity).</exception>
     public static async ValueTask<string> GetNameAsync(QueryRequest request, AccountDirectory accounts, CancellationToken cancellationToken)
     {
         var arn = request.Get(Arn);
@@ -43,7 +43,7 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
     private static QueryAction Of(string name, QueryHandler handler)
         => new(QueryService.Iam, name, handler) { Kind = IdentityKind.OidcProvider, Parameter = Arn };
 
-    // Nobody is asked here: a provider whose certificate no authority knows is registered with its thumbprint.
+    // Registration does not contact the provider. A provider without a trusted CA certificate must be registered with its thumbprint.
     private async ValueTask<QueryAnswer> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var url = request.Get("Url");
@@ -93,7 +93,7 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
 
         return QueryAnswer.Of(xml =>
         {
-            // As on AWS without its scheme, which is always the same there.
+            // Omit the https scheme, as AWS does.
             xml.Element("Url", provider.Url.StartsWith("https:", StringComparison.OrdinalIgnoreCase) ? record.Name : provider.Url);
             xml.Members("ClientIDList", provider.ClientIds, static (member, id) => member.Text(id));
             xml.Members(Thumbprints, provider.Thumbprints, static (member, thumbprint) => member.Text(thumbprint));
@@ -108,7 +108,7 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
         return QueryAnswer.Of(xml => xml.Members("OpenIDConnectProviderList", providers, static (member, provider) => member.Element("Arn", IdentityArn.Of(provider))));
     }
 
-    // As on AWS, one that is not there is as good as deleted.
+    // As in AWS, deleting a nonexistent provider succeeds.
     private async ValueTask<QueryAnswer> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         await metadata.ExecuteAsync(

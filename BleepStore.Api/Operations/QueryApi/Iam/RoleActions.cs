@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Roles: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateRole.html and its neighbours.</summary>
+/// <summary>IAM role actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateRole.html</summary>
 internal sealed class RoleActions(IMetadataStore metadata, IdentityPages pages, PrincipalBinding binding, TimeProvider time) : IQueryActions
 {
     private const string Name = "RoleName";
@@ -47,7 +47,7 @@ internal sealed class RoleActions(IMetadataStore metadata, IdentityPages pages, 
             return error;
         }
 
-        // As on AWS: settings are shown by the actions that read a role.
+        // As in AWS, CreateRole omits the description and maximum session duration.
         var shown = await ShownAsync(role, cancellationToken);
         return QueryAnswer.Of(xml =>
         {
@@ -146,7 +146,7 @@ internal sealed class RoleActions(IMetadataStore metadata, IdentityPages pages, 
     private async ValueTask<IdentityRecord> ShownAsync(IdentityRecord role, CancellationToken cancellationToken)
         => role with { Document = await binding.ShowAsync((role.Document ?? "").TrimStart(), cancellationToken) };
 
-    /// <summary>The trust that a request gives, as it is kept.</summary>
+    /// <summary>Validates the request's trust policy and binds its principals for storage.</summary>
     private async ValueTask<string> GetTrustAsync(QueryRequest request, string parameter, CancellationToken cancellationToken)
     {
         var document = request.GetDocument(parameter, PolicyKind.Trust, out var policy);

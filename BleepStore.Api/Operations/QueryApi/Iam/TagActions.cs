@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Tags of users, roles and OpenID Connect providers: https://docs.aws.amazon.com/IAM/latest/APIReference/API_TagUser.html and its neighbours.</summary>
+/// <summary>Tagging actions for users, roles and OIDC providers: https://docs.aws.amazon.com/IAM/latest/APIReference/API_TagUser.html</summary>
 internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accounts, TimeProvider time) : IQueryActions
 {
     private static readonly Tagged[] All =
@@ -71,6 +71,6 @@ internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accou
             ? OidcProviderActions.GetNameAsync(request, accounts, cancellationToken)
             : ValueTask.FromResult(request.GetName(tagged.Parameter));
 
-    /// <summary>What can have tags, as the names of actions and parameters spell it.</summary>
+    /// <summary>A taggable entity type and the names used for it in actions and parameters.</summary>
     private sealed record Tagged(IdentityKind Kind, string Word, string Parameter);
 }

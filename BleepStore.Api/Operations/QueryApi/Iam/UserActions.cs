@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Users: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateUser.html and its neighbours.</summary>
+/// <summary>IAM user actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateUser.html</summary>
 internal sealed class UserActions(IMetadataStore metadata, IdentityPages pages, TimeProvider time) : IQueryActions
 {
     private const string Name = "UserName";

@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>Sessions of roles: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html</summary>
+/// <summary>AssumeRole: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html</summary>
 internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirectory accounts, QueryAuthorizer authorizer, RoleSessions sessions) : IQueryActions
 {
     private const string AssumeRole = "sts:AssumeRole";
@@ -36,7 +36,7 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
             ? await metadata.FindIdentityAsync(accountId, IdentityKind.Role, parsed.Name, cancellationToken)
             : null;
 
-        // Whether there is such a role is told to nobody who may not take it on.
+        // Do not reveal to unauthorized callers whether the role exists.
         var needed = new[] { AssumeRole, tags.IsEmpty ? null : TagSession, request.Find("SourceIdentity") is null ? null : SetSourceIdentity };
         foreach (var action in needed.OfType<string>())
         {
@@ -51,7 +51,7 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
         return await sessions.BeginAsync(request, role!, terms, cancellationToken);
     }
 
-    // Both sides have a say: the role's trust, and the caller's own policies. A trust that names the caller itself is enough within its account.
+    // Both the trust policy and the caller's policies apply. Within one account, a trust policy that names the caller directly is sufficient.
     private async ValueTask<bool> MayAsync(QueryRequest request, IdentityRecord role, string action, CancellationToken cancellationToken)
     {
         var resource = IdentityArn.Of(role);

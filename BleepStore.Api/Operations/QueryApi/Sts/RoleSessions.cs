@@ -10,28 +10,25 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>What is wanted of a session of a role, beside what its request says.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Tags">Its tags.</param>
-/// <param name="SourceIdentity">Who is behind it; null where nobody says so.</param>
+/// <summary>Options for a new role session.</summary>
+/// <param name="Name">The session name.</param>
+/// <param name="Tags">The session tags.</param>
+/// <param name="SourceIdentity">The source identity, or null if unspecified.</param>
 internal sealed record RoleSessionTerms(string Name, ImmutableArray<KeyValuePair<string, string>> Tags, string? SourceIdentity)
 {
-    /// <summary>Longest time it may have, whatever its role allows.</summary>
+    /// <summary>The maximum duration, applied in addition to the role's own limit.</summary>
     public int MaxSeconds { get; init; } = StsLimits.MaxRoleSeconds;
 
-    /// <summary>Whom a provider vouched for; null for who holds an access key.</summary>
+    /// <summary>The verified web identity, or null if the caller used an access key.</summary>
     public WebIdentity? Identity { get; init; }
 }
 
-/// <summary>Begins sessions of roles, for whoever was found to be allowed to take them on.</summary>
+/// <summary>Creates role sessions for callers that are already authorized to assume the role.</summary>
 internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer)
 {
-    /// <summary>Begins a session.</summary>
-    /// <param name="request">Says how long it lasts and which policies narrow it.</param>
-    /// <param name="role">The role.</param>
-    /// <param name="terms">What else it shall be.</param>
-    /// <param name="cancellationToken">Ends the look-ups.</param>
-    /// <param name="writeMore">Writes what this answer has more than others.</param>
+    /// <summary>Creates a session and returns its credentials.</summary>
+    /// <param name="request">The request, which supplies the duration and session policies.</param>
+    /// <param name="writeMore">Writes additional response elements.</param>
     public async ValueTask<QueryAnswer> BeginAsync(
         QueryRequest request, IdentityRecord role, RoleSessionTerms terms, CancellationToken cancellationToken, Action<S3XmlWriter>? writeMore = null)
     {
@@ -75,7 +72,7 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
         });
     }
 
-    /// <summary>What a role says of who may take it on; null when that cannot be read, so that nobody may.</summary>
+    /// <summary>Parses a role's trust policy. Returns null if it is invalid, in which case the role cannot be assumed.</summary>
     public static PolicyDocument? TrustOf(IdentityRecord role)
     {
         try

@@ -7,8 +7,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
 /// <summary>
-/// Sessions of the caller itself, and who that is: https://docs.aws.amazon.com/STS/latest/APIReference/API_GetSessionToken.html and its
-/// neighbours.
+/// Implements GetCallerIdentity, GetSessionToken and GetFederationToken. See
+/// https://docs.aws.amazon.com/STS/latest/APIReference/API_GetSessionToken.html
 /// </summary>
 internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer authorizer, SessionIssuer issuer) : IQueryActions
 {
@@ -53,7 +53,7 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
         var tags = request.Tags(StsLimits.MaxSessionTags);
         var arn = IdentityArn.OfFederatedUser(request.Caller.AccountNumber, name);
 
-        // Tags are what policies go by: whoever could give itself any would choose its rights.
+        // Policies can grant access based on session tags, so unrestricted tagging would allow privilege escalation.
         if (!tags.IsEmpty && !await authorizer.MayAsync(request, "sts:TagSession", arn, cancellationToken))
         {
             return QueryErrors.AccessDenied.Because($"User: {request.Caller.Arn} is not authorized to perform: sts:TagSession on resource: {arn}");
@@ -62,7 +62,7 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
         var size = SessionRequest.PackedSize(policies, tags);
         var session = issuer.Begin(SessionKind.Federated, name, SecondsOf(request)) with
         {
-            // Without policies such a session may nothing but what a bucket's policy gives it.
+            // Without session policies, a federated session has only the permissions that bucket policies grant it.
             Policies = policies ?? [],
             Tags = tags,
         };
@@ -78,7 +78,7 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
         });
     }
 
-    /// <summary>The user that asks, null for a root; or why it may not.</summary>
+    /// <summary>Returns the calling user (null for an account root), or an error if the caller cannot create a session.</summary>
     private async ValueTask<(IdentityRecord? User, QueryError? Refusal)> FindUserAsync(QueryRequest request, string action, CancellationToken cancellationToken)
     {
         if (request.Caller.Session is not null)

@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>Makes temporary credentials, and writes them as STS answers them: the only place that shows their secret.</summary>
+/// <summary>Issues temporary credentials and writes them to STS responses. The secret is not exposed anywhere else.</summary>
 internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
 {
     private const string KeyAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -15,12 +15,12 @@ internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
     /// <summary>A session that begins now.</summary>
     public CallerSession Begin(SessionKind kind, string name, int seconds)
     {
-        // Whole seconds, as the token has them: what is answered is what will be held.
+        // Truncate to the token's one-second precision so that the reported and enforced expiration times match.
         var now = DateTimeOffset.FromUnixTimeSeconds(time.GetUtcNow().ToUnixTimeSeconds());
         return new CallerSession(kind, name, now, now.AddSeconds(seconds));
     }
 
-    /// <summary>New credentials for a session of that user or role; null for the account's root.</summary>
+    /// <summary>Generates session credentials for a user or role. A null principal means the account root.</summary>
     public static SessionGrant Issue(string accountId, IdentityRecord? principal, CallerSession session, SourceKey? parent) => new(
         "ASIA" + RandomNumberGenerator.GetString(KeyAlphabet, 16), RandomNumberGenerator.GetString(SecretAlphabet, 40), accountId, session)
     {
@@ -31,7 +31,7 @@ internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
         ParentFingerprint = parent?.Fingerprint,
     };
 
-    /// <summary>The credentials with their token.</summary>
+    /// <summary>Writes the credentials and session token.</summary>
     public void Write(S3XmlWriter xml, SessionGrant grant)
     {
         xml.Start("Credentials");

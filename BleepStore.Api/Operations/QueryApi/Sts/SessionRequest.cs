@@ -7,11 +7,11 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>What a request says of the session it asks for, read and checked.</summary>
+/// <summary>Parses and validates the session parameters of STS requests.</summary>
 internal static class SessionRequest
 {
     /// <summary>The session's name.</summary>
-    /// <exception cref="QueryException">ValidationError: it is absent, or no name could be so.</exception>
+    /// <exception cref="QueryException">ValidationError: the name is missing or invalid.</exception>
     public static string GetSessionName(this QueryRequest request, string parameter, int maxLength)
     {
         var name = request.GetName(parameter, maxLength);
@@ -19,12 +19,9 @@ internal static class SessionRequest
             : throw QueryRequest.Invalid(parameter, name, $"Member must have length greater than or equal to {StsLimits.MinSessionName}");
     }
 
-    /// <summary>The policies that narrow the session: documents as sent, and ARNs of managed policies; null where there are none.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="metadata">Where the managed policies are.</param>
+    /// <summary>Returns the inline session policy and managed policy ARNs, or null if there are none.</summary>
     /// <param name="accountId">The account that the session will belong to.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="QueryException">One is no policy, there are too many, or they are too long.</exception>
+    /// <exception cref="QueryException">A policy is invalid, or the count or size limit is exceeded.</exception>
     public static async ValueTask<ImmutableArray<string>?> FindSessionPoliciesAsync(
         this QueryRequest request, IMetadataStore metadata, string accountId, CancellationToken cancellationToken)
     {
@@ -54,8 +51,8 @@ internal static class SessionRequest
         return policies.Count == 0 ? null : policies.DrainToImmutable();
     }
 
-    /// <summary>How much of the room that a session has its policies and tags take, in percent.</summary>
-    /// <exception cref="QueryException">PackedPolicyTooLarge: more than all.</exception>
+    /// <summary>Returns the size of the session policies and tags as a percentage of the limit.</summary>
+    /// <exception cref="QueryException">PackedPolicyTooLarge: the size exceeds the limit.</exception>
     public static int PackedSize(ImmutableArray<string>? policies, ImmutableArray<KeyValuePair<string, string>> tags)
     {
         const int room = 2 * StsLimits.MaxPolicyCharacters;

@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>All limits of STS, with AWS's numbers: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html</summary>
+/// <summary>STS limits, matching AWS: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html</summary>
 internal static class StsLimits
 {
     public const int MinSeconds = 900;

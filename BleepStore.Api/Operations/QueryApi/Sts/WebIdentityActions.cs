@@ -8,8 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
 /// <summary>
-/// Sessions of roles for those whom an OpenID Connect provider vouches for: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html.
-/// Such a request is not signed: its token says who sends it.
+/// Implements AssumeRoleWithWebIdentity. The request is unsigned; an OIDC token authenticates the caller. See
+/// https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
 /// </summary>
 internal sealed partial class WebIdentityActions(
     IMetadataStore metadata, AccountDirectory accounts, WebIdentityTokens tokens, RoleSessions sessions, TimeProvider time, ILogger<WebIdentityActions> logger) : IQueryActions
@@ -73,7 +73,7 @@ internal sealed partial class WebIdentityActions(
             : throw new WebIdentityException(WebIdentityFault.Invalid, $"No OpenIDConnect provider found in your account for {token.Issuer}");
     }
 
-    /// <summary>The role, if it is there and trusts the identity with all that its session shall have.</summary>
+    /// <summary>Returns the role if it exists and its trust policy allows the identity, session tags and source identity.</summary>
     private async ValueTask<IdentityRecord?> FindRoleAsync(
         QueryRequest request, string accountId, IdentityArn arn, RoleSessionTerms terms, CancellationToken cancellationToken)
     {
@@ -99,7 +99,7 @@ internal sealed partial class WebIdentityActions(
 
     private static partial class Log
     {
-        [LoggerMessage(1511, LogLevel.Warning, "A web identity token for {Role} is not taken: {Reason}")]
+        [LoggerMessage(1511, LogLevel.Warning, "Rejected web identity token for {Role}: {Reason}")]
         public static partial void NotVerified(ILogger logger, string role, string reason, Exception exception);
     }
 }

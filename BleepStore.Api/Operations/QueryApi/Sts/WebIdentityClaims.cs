@@ -6,7 +6,7 @@ using BleepStore.Api.Operations.QueryApi.Iam;
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
 /// <summary>
-/// Reads what a token wants of the session: its tags, and who is behind it. Providers that cannot nest claims write the names of tags into those of claims.
+/// Reads session tags and the source identity from token claims. Supports both nested and flattened tag claims. See
 /// https://docs.aws.amazon.com/IAM/latest/UserGuide/id_session-tags.html#id_session-tags_adding-assume-role-idp
 /// </summary>
 internal static class WebIdentityClaims
@@ -18,8 +18,8 @@ internal static class WebIdentityClaims
     private const int MaxTagKey = 128;
     private const int MaxTagValue = 256;
 
-    /// <summary>What the token wants.</summary>
-    /// <exception cref="WebIdentityException">No session could have it.</exception>
+    /// <summary>Builds session options from the token's claims.</summary>
+    /// <exception cref="WebIdentityException">The tags or source identity are invalid.</exception>
     public static RoleSessionTerms ReadTerms(WebIdentityToken token, string name)
     {
         var nested = token.Find(TagsClaim) is not { } claim ? []
@@ -46,7 +46,7 @@ internal static class WebIdentityClaims
     private static IEnumerable<JsonElement> ObjectsOf(JsonElement claim)
         => claim.ValueKind == JsonValueKind.Array ? claim.EnumerateArray().SelectMany(ObjectsOf) : claim.ValueKind == JsonValueKind.Object ? [claim] : [];
 
-    // A tag has one value, which may stand in a list of its own.
+    // A tag value is a string or a single-element array.
     private static string ValueOf(JsonProperty tag)
     {
         var value = tag.Value.ValueKind == JsonValueKind.Array && tag.Value.GetArrayLength() == 1 ? tag.Value[0] : tag.Value;

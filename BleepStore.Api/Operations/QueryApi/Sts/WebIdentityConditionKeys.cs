@@ -3,7 +3,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>What the trust of a role can ask about who comes with a token: what the token says, and nothing that the form says in its place.</summary>
+/// <summary>Provides trust policy condition keys for a web identity. Request parameters cannot substitute for token claims.</summary>
 internal sealed class WebIdentityConditionKeys(RoleSessionTerms terms, IConditionKeys request) : IConditionKeys
 {
     private const string RequestTag = "aws:requesttag/";
