@@ -205,7 +205,7 @@ public sealed class DamagedFileTests : IDisposable
         errors.ShouldBeEmpty();
         output.ReplaceLineEndings("\n").ShouldBe(
             $"""
-            blob-missing: photos/two\u000Alines, blob {CheckBed.BlobOf(file)}: it is absent
+            blob-missing: photos/two\u000Alines, blob {CheckBed.BlobOf(file)}: data is missing
             fsck: 1 objects and parts, 0 B read: 1 damaged
 
             """.ReplaceLineEndings("\n"));

@@ -7,11 +7,11 @@ namespace BleepStore.Api.Rules.AccessLogs;
 /// <summary>The keys of log objects: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ServerLogs.html#server-log-keyname-format</summary>
 internal static class AccessLogKey
 {
-    /// <summary>The key of a log object.</summary>
-    /// <param name="source">The bucket that is logged.</param>
-    /// <param name="target">Its logging configuration.</param>
-    /// <param name="time">The time that the key tells, in UTC.</param>
-    /// <param name="unique">What keeps it apart from others of that time.</param>
+    /// <summary>Builds the key for a log object.</summary>
+    /// <param name="source">The source bucket.</param>
+    /// <param name="target">The source bucket's logging configuration.</param>
+    /// <param name="time">The UTC timestamp to include in the key.</param>
+    /// <param name="unique">A suffix that distinguishes log objects with the same timestamp.</param>
     public static string Of(BucketRecord source, LoggingConfiguration target, DateTime time, string unique)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"{time:yyyy-MM-dd-HH-mm-ss}-{unique}");

@@ -8,26 +8,26 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.AccessLogs;
 
 /// <summary>
-/// Asks the policy of a target bucket whether it keeps access logs out: https://docs.aws.amazon.com/AmazonS3/latest/userguide/enable-server-access-logging.html.
-/// Source and target belong to one account, so that nothing has to let them in, as it has on AWS.
+/// Checks whether the target bucket's policy denies access log delivery. Unlike AWS, no explicit Allow is required, because both buckets belong to
+/// the same account. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/enable-server-access-logging.html
 /// </summary>
 internal sealed class AccessLogRights(StoreRegion region, TimeProvider time)
 {
-    /// <summary>What the log service of AWS is called in policies.</summary>
+    /// <summary>The service principal for log delivery.</summary>
     private const string Service = "logging.s3.amazonaws.com";
 
     private static readonly PolicyCaller Caller = new() { Service = Service };
 
-    /// <summary>True when the target's policy denies that the log of the source is put there.</summary>
-    /// <param name="source">The bucket that is logged.</param>
-    /// <param name="target">The bucket that gets the log.</param>
+    /// <summary>Returns true if the target bucket's policy explicitly denies writing the log object.</summary>
+    /// <param name="source">The bucket whose requests are logged.</param>
+    /// <param name="target">The bucket that receives the log.</param>
     /// <param name="key">Key of the log object.</param>
     public bool IsDenied(BucketRecord source, BucketRecord target, string key)
         => BucketAccess.Of(target).Policy is { } policy
             && policy.Decide(new PolicyQuestion("s3:PutObject", BucketPolicyRules.Arn(target.Name, key), Caller, new Keys(source, target, region, time.GetUtcNow())))
                 == PolicyDecision.Deny;
 
-    /// <summary>What AWS says of requests of its log service.</summary>
+    /// <summary>The condition keys that AWS sets on log delivery requests.</summary>
     private sealed class Keys(BucketRecord source, BucketRecord target, StoreRegion region, DateTimeOffset now) : IConditionKeys
     {
         public ImmutableArray<string> Find(string key) => key switch

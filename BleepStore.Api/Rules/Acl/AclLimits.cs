@@ -6,19 +6,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Acl;
 
-/// <summary>What a bucket's ownership controls and its block of public access leave of the lists that requests give.</summary>
+/// <summary>Applies a bucket's Object Ownership and Block Public Access settings to ACLs.</summary>
 internal static class AclLimits
 {
-    /// <summary>Refuses a list that the bucket does not take.</summary>
-    /// <param name="request">The request that gives it.</param>
-    /// <param name="acl">The list.</param>
+    /// <summary>Rejects an ACL that the request's bucket does not allow.</summary>
     /// <exception cref="S3Exception">AccessControlListNotSupported or AccessDenied.</exception>
     public static void Check(S3Request request, AccessControlList acl) => Check(request, request.Bucket, acl);
 
-    /// <summary>Refuses a list that a bucket does not take.</summary>
-    /// <param name="request">The request that gives it.</param>
-    /// <param name="bucket">The bucket.</param>
-    /// <param name="acl">The list.</param>
+    /// <summary>Rejects an ACL that the specified bucket does not allow.</summary>
     /// <exception cref="S3Exception">AccessControlListNotSupported or AccessDenied.</exception>
     public static void Check(S3Request request, BucketRecord bucket, AccessControlList acl)
     {
@@ -34,9 +29,8 @@ internal static class AclLimits
         }
     }
 
-    /// <summary>The list of a new object: what the request gives, and whose object it is.</summary>
-    /// <param name="request">The request that makes the object.</param>
-    /// <param name="given">The list it gives; null where it gives none.</param>
+    /// <summary>Determines the owner and ACL of a new object.</summary>
+    /// <param name="given">The requested ACL, or null if none was specified.</param>
     /// <exception cref="S3Exception">AccessControlListNotSupported or AccessDenied.</exception>
     public static AccessControlList OfNewObject(S3Request request, AccessControlList? given)
     {
@@ -54,11 +48,11 @@ internal static class AclLimits
         return isBucketOwners ? CannedAcl.Private(request.Bucket.OwnerId) : given ?? CannedAcl.Private(request.CallerId);
     }
 
-    /// <summary>The list that is in force: where none counts, the bucket owner's full control.</summary>
+    /// <summary>Returns the effective ACL, which is full control for the bucket owner if ACLs are disabled.</summary>
     public static AccessControlList InForce(BucketRecord bucket, AccessControlList acl)
         => BucketAccess.Of(bucket).AreAclsDisabled ? CannedAcl.Private(bucket.OwnerId) : acl;
 
-    // By its canned name, or spelt out as the one grant that it means.
+    // Accepts either the canned ACL or the equivalent explicit grant.
     private static bool IsFullControlOfOwner(S3Request request, BucketRecord bucket, AccessControlList acl)
         => request.Header("x-amz-acl") is { } canned
             ? canned == CannedAcl.BucketOwnerFullControl

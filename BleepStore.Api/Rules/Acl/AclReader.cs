@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Acl;
 
-/// <summary>Reads the access control list that a request gives in any of its three forms: canned name, grant headers, XML.</summary>
+/// <summary>Parses an ACL from a canned ACL name, grant headers or an XML body.</summary>
 internal sealed class AclReader(IMetadataStore metadata)
 {
     private static readonly (string Header, AclPermission Permission)[] GrantHeaders =
@@ -19,8 +19,8 @@ internal sealed class AclReader(IMetadataStore metadata)
         ("x-amz-grant-full-control", AclPermission.FullControl),
     ];
 
-    /// <summary>The list named by the headers; null when they name none.</summary>
-    /// <exception cref="S3Exception">Both forms at once, an unknown canned name, or a grantee that does not exist.</exception>
+    /// <summary>Parses the ACL headers, or returns null if there are none.</summary>
+    /// <exception cref="S3Exception">A canned ACL is combined with grants, or the canned ACL or a grantee is unknown.</exception>
     public async ValueTask<AccessControlList?> FromHeadersAsync(
         S3Request request, string ownerId, string? bucketOwnerId, CancellationToken cancellationToken)
     {
@@ -44,7 +44,7 @@ internal sealed class AclReader(IMetadataStore metadata)
         return grants.Count == 0 ? null : new AccessControlList(ownerId, grants.ToImmutable());
     }
 
-    /// <summary>The list of an <c>AccessControlPolicy</c> document. The owner cannot be changed by it.</summary>
+    /// <summary>Parses an <c>AccessControlPolicy</c> document. The document cannot change the owner.</summary>
     public async ValueTask<AccessControlList> FromXmlAsync(ReadOnlyMemory<byte> document, string ownerId, CancellationToken cancellationToken)
     {
         try
@@ -67,7 +67,7 @@ internal sealed class AclReader(IMetadataStore metadata)
 
     private async ValueTask<ImmutableArray<AclGrant>> ReadGrantsAsync(XmlNode list, CancellationToken cancellationToken)
     {
-        // Bounded before anybody is looked up.
+        // Enforce the limit before looking up grantees.
         if (list.Children.Length > S3Limits.MaxGrants)
         {
             throw new S3Exception(S3Errors.MalformedACLError);
@@ -116,7 +116,7 @@ internal sealed class AclReader(IMetadataStore metadata)
 
             var equals = item.IndexOf('=', StringComparison.Ordinal);
             var name = equals < 0 ? "" : item[(equals + 1)..].Trim().Trim('"');
-            // AWS's own examples write emailaddress and emailAddress.
+            // AWS examples use both emailaddress and emailAddress.
             var (kind, grantee) = (equals < 0 ? "" : item[..equals].Trim()) switch
             {
                 "id" => (GranteeKind.CanonicalUser, await FindAccountAsync(name, "id", cancellationToken)),

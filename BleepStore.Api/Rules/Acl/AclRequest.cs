@@ -5,11 +5,11 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Acl;
 
-/// <summary>Reads the list that PutBucketAcl and PutObjectAcl get: headers or a document, one of them.</summary>
+/// <summary>Reads the ACL for PutBucketAcl and PutObjectAcl from either the headers or the body.</summary>
 internal static class AclRequest
 {
-    /// <summary>The list that the request gives.</summary>
-    /// <exception cref="S3Exception">Both forms, or neither.</exception>
+    /// <summary>Parses and validates the requested ACL.</summary>
+    /// <exception cref="S3Exception">The request has both ACL headers and a body, or has neither.</exception>
     public static async ValueTask<AccessControlList> ReadAsync(
         AclReader acls, S3Request request, string ownerId, string? bucketOwnerId, CancellationToken cancellationToken)
     {

@@ -3,18 +3,15 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Acl;
 
-/// <summary>Decides what an access control list grants to a caller's account; whether that account passes it on to the caller is not its matter.</summary>
+/// <summary>Evaluates ACL grants for a caller's account. Identity policies are evaluated separately.</summary>
 internal static class AclRules
 {
     public const string AllUsers = "http://acs.amazonaws.com/groups/global/AllUsers";
     public const string AuthenticatedUsers = "http://acs.amazonaws.com/groups/global/AuthenticatedUsers";
     public const string LogDelivery = "http://acs.amazonaws.com/groups/s3/LogDelivery";
 
-    /// <summary>True when a grant gives the caller that permission, itself or within FULL_CONTROL.</summary>
-    /// <param name="acl">The list.</param>
-    /// <param name="caller">Who asks.</param>
-    /// <param name="permission">What for.</param>
-    /// <param name="ignorePublic">Whether grants to everybody are passed over.</param>
+    /// <summary>Checks whether the ACL grants a permission, directly or through FULL_CONTROL.</summary>
+    /// <param name="ignorePublic">Whether to ignore public grants.</param>
     public static bool Grants(AccessControlList acl, Caller caller, AclPermission permission, bool ignorePublic)
     {
         foreach (var grant in acl.Grants)
@@ -30,7 +27,7 @@ internal static class AclRules
         return false;
     }
 
-    /// <summary>True when a list grants anything to everybody, or to everybody with an account.</summary>
+    /// <summary>Checks for grants to the AllUsers or AuthenticatedUsers groups.</summary>
     public static bool IsPublic(AccessControlList acl)
     {
         foreach (var grant in acl.Grants)
@@ -44,7 +41,7 @@ internal static class AclRules
         return false;
     }
 
-    /// <summary>True when a list grants anything to anybody but the owner.</summary>
+    /// <summary>Checks for grants to anyone other than the owner.</summary>
     public static bool GrantsToOthers(AccessControlList acl)
         => acl.Grants.Any(grant => grant.Kind != GranteeKind.CanonicalUser || grant.Grantee != acl.OwnerId);
 

@@ -4,10 +4,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Acl;
 
-/// <summary>Writes an access control list as S3 shows it.</summary>
+/// <summary>Serializes an ACL as S3 XML.</summary>
 internal static class AclXml
 {
-    /// <summary>Display names of the accounts that a list names; ids that no account has any more stand for themselves.</summary>
+    /// <summary>Looks up owner and grantee display names, falling back to the ID for deleted accounts.</summary>
     public static async ValueTask<Dictionary<string, string>> FindNamesAsync(
         IMetadataStore metadata, AccessControlList acl, CancellationToken cancellationToken)
     {

@@ -12,10 +12,10 @@ internal static class CannedAcl
     public static AccessControlList Private(string ownerId)
         => new(ownerId, [new AclGrant(GranteeKind.CanonicalUser, ownerId, AclPermission.FullControl)]);
 
-    /// <summary>The list that a canned name stands for.</summary>
+    /// <summary>Expands a canned ACL into grants.</summary>
     /// <param name="name">Value of <c>x-amz-acl</c>.</param>
-    /// <param name="ownerId">Owner of the bucket or object that gets it.</param>
-    /// <param name="bucketOwnerId">Owner of the bucket the object is in; null for a bucket's own list.</param>
+    /// <param name="ownerId">The owner of the bucket or object.</param>
+    /// <param name="bucketOwnerId">The bucket owner for an object ACL, or null for a bucket ACL.</param>
     /// <exception cref="S3Exception">InvalidArgument: no such canned ACL.</exception>
     public static AccessControlList Parse(string name, string ownerId, string? bucketOwnerId)
     {
@@ -32,7 +32,7 @@ internal static class CannedAcl
             "bucket-owner-read" => ForBucketOwner(mine, bucketOwnerId, AclPermission.Read),
             BucketOwnerFullControl => ForBucketOwner(mine, bucketOwnerId, AclPermission.FullControl),
 
-            // AWS has no words for it, over which its own command line stumbles.
+            // AWS returns no message here, which the AWS CLI fails to handle, so supply one.
             _ => throw new S3Exception(S3Errors.Argument("x-amz-acl", name, "There is no such canned ACL")),
         };
     }
@@ -42,7 +42,7 @@ internal static class CannedAcl
     private static AccessControlList Add(AccessControlList acl, params ImmutableArray<AclGrant> grants)
         => acl with { Grants = acl.Grants.AddRange(grants) };
 
-    // On a bucket these two mean nothing more than private, as on AWS.
+    // As in AWS, the bucket-owner ACLs are equivalent to private when applied to a bucket.
     private static AccessControlList ForBucketOwner(AccessControlList acl, string? bucketOwnerId, AclPermission permission)
         => bucketOwnerId is null || bucketOwnerId == acl.OwnerId
             ? acl

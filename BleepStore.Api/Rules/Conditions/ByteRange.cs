@@ -3,15 +3,15 @@ using System.Globalization;
 namespace BleepStore.Api.Rules.Conditions;
 
 /// <summary>One byte range of an object.</summary>
-/// <param name="Offset">First byte.</param>
-/// <param name="Length">Bytes.</param>
+/// <param name="Offset">The offset of the first byte.</param>
+/// <param name="Length">The length in bytes.</param>
 internal readonly record struct ByteRange(long Offset, long Length)
 {
-    /// <summary>Reads a Range header against a size. Malformed and multiple ranges are ignored, as on S3.</summary>
+    /// <summary>Parses a Range header. As in S3, malformed ranges and multiple ranges are ignored.</summary>
     /// <param name="header">The header's value; null when absent.</param>
     /// <param name="size">Size of the object in bytes.</param>
-    /// <param name="isSatisfiable">False when the range lies behind the end: 416.</param>
-    /// <returns>Null when the whole object is wanted.</returns>
+    /// <param name="isSatisfiable">False if the range is outside the object, which requires a 416 response.</param>
+    /// <returns>The range, or null to send the entire object.</returns>
     public static ByteRange? Parse(string? header, long size, out bool isSatisfiable)
     {
         isSatisfiable = true;
@@ -57,7 +57,7 @@ internal readonly record struct ByteRange(long Offset, long Length)
     /// <summary>The value of Content-Range.</summary>
     public string ToContentRange(long size) => string.Create(CultureInfo.InvariantCulture, $"bytes {Offset}-{Offset + Length - 1}/{size}");
 
-    /// <summary>Digits only; what is larger than any object counts as its end.</summary>
+    /// <summary>Parses decimal digits, clamping values that overflow.</summary>
     private static bool TryParse(ReadOnlySpan<char> text, out long value)
     {
         value = 0;

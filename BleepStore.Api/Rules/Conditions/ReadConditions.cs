@@ -4,23 +4,23 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Conditions;
 
 /// <summary>
-/// Conditions of a read, with S3's precedence: If-Match over If-Unmodified-Since, If-None-Match over If-Modified-Since. The same four stand with the
-/// prefix <c>x-amz-copy-source-</c> on copies, where a failed one is always 412.
+/// Evaluates read preconditions. If-Match takes precedence over If-Unmodified-Since, and If-None-Match over If-Modified-Since. Copies use the same
+/// headers with an <c>x-amz-copy-source-</c> prefix and report any failure as 412.
 /// </summary>
 internal static class ReadConditions
 {
-    /// <summary>Null when the read may go on, else 304 or 412.</summary>
+    /// <summary>Returns a 304 or 412 error, or null if the read can proceed.</summary>
     /// <param name="header">The request's headers.</param>
     /// <param name="record">The object.</param>
-    /// <param name="time">A date behind now is no condition: nobody has seen what will be.</param>
+    /// <param name="time">The clock, used to ignore If-Modified-Since dates in the future.</param>
     public static S3Error? Decide(Func<string, string?> header, ObjectRecord record, TimeProvider time)
         => Decide(header, "", record, S3Errors.NotModified, time);
 
-    /// <summary>Null when the copy may go on, else 412.</summary>
+    /// <summary>Returns a 412 error, or null if the copy can proceed.</summary>
     public static S3Error? DecideCopy(Func<string, string?> header, ObjectRecord source, TimeProvider time)
         => Decide(header, "x-amz-copy-source-", source, S3Errors.PreconditionFailed, time);
 
-    /// <summary>True when one of the listed tags is the object's, or the list is <c>*</c>.</summary>
+    /// <summary>Checks whether the list contains the object's ETag or <c>*</c>.</summary>
     public static bool Matches(string list, string eTag)
     {
         foreach (var item in list.Split(',', StringSplitOptions.TrimEntries))
@@ -34,7 +34,7 @@ internal static class ReadConditions
         return false;
     }
 
-    /// <summary>An entity tag without weakness prefix and quotes, either of which clients leave away.</summary>
+    /// <summary>Strips the optional weak prefix and quotes from an ETag.</summary>
     public static ReadOnlySpan<char> Unquote(ReadOnlySpan<char> tag)
     {
         tag = tag.StartsWith("W/", StringComparison.Ordinal) ? tag[2..] : tag;
@@ -43,8 +43,8 @@ internal static class ReadConditions
     }
 
     /// <summary>
-    /// False when the object is not the one that a client wants to have the rest of: then it gets the whole, never bytes of two objects. See
-    /// RFC 9110, section 13.1.5.
+    /// Evaluates If-Range (RFC 9110, section 13.1.5). Returns false if the object has changed. The entire object must then be sent so that a resumed
+    /// download does not mix two versions.
     /// </summary>
     public static bool HoldsIfRange(string? ifRange, ObjectRecord record)
         => ifRange is null
@@ -77,6 +77,6 @@ internal static class ReadConditions
             : null;
     }
 
-    // A 304 has no body that could name it.
+    // A 304 response has no body in which to report the condition.
     private static S3Error Named(S3Error error, string prefix, string condition) => prefix.Length == 0 ? error : error.With("Condition", prefix + condition);
 }

@@ -7,21 +7,21 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Conditions;
 
-/// <summary>Conditions of a write as its headers give them: looked at before the body is read, decided again inside the store's transaction.</summary>
+/// <summary>Parses write preconditions. They are checked before the body is read and again in the metadata transaction.</summary>
 internal static class WriteConditions
 {
     private const string SizeHeader = "x-amz-if-match-size";
     private const string TimeHeader = "x-amz-if-match-last-modified-time";
 
-    /// <summary>Headers of a conditional removal, for the API document.</summary>
+    /// <summary>Conditional delete headers, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> OfDelete = ["If-Match", SizeHeader, TimeHeader];
 
-    /// <summary>Reads If-Match and If-None-Match, and adds whose objects the caller may replace.</summary>
+    /// <summary>Reads If-Match and If-None-Match, and adds any ownership restriction on overwrites.</summary>
     /// <exception cref="S3Exception">501: a value that S3 does not implement for writes.</exception>
     public static WriteCondition Read(S3Request request) => Read(request, isDelete: false);
 
-    /// <summary>Reads the conditions of a removal: ETag, size and time of what is there.</summary>
-    /// <exception cref="S3Exception">501, or InvalidArgument for what is no size or no time.</exception>
+    /// <summary>Reads the ETag, size and modification time preconditions of a delete.</summary>
+    /// <exception cref="S3Exception">NotImplemented, or InvalidArgument for a malformed size or timestamp.</exception>
     public static WriteCondition ReadDelete(S3Request request)
     {
         var condition = Read(request, isDelete: true);
@@ -35,10 +35,10 @@ internal static class WriteConditions
             };
     }
 
-    /// <summary>A size in bytes; null for anything else.</summary>
+    /// <summary>Parses a size in bytes, or returns null if it is invalid.</summary>
     public static long? ParseSize(string text) => S3Number.TryParse(text.Trim(), out long size) ? size : null;
 
-    /// <summary>A time as headers or as listings show it; null for anything else.</summary>
+    /// <summary>Parses an HTTP or ISO 8601 date, or returns null if it is invalid.</summary>
     public static DateTimeOffset? ParseTime(string text) => HttpDate.Parse(text) ?? LockTime.Parse(text);
 
     private static WriteCondition Read(S3Request request, bool isDelete)
@@ -55,7 +55,7 @@ internal static class WriteConditions
             throw NotImplemented("If-None-Match");
         }
 
-        // Any object at all may be removed, and not replaced.
+        // "If-Match: *" is supported only for deletes.
         if (ifMatch is not null && ((ifMatch == "*" && !isDelete) || ifMatch.Contains(',', StringComparison.Ordinal)))
         {
             throw NotImplemented("If-Match");
@@ -77,11 +77,11 @@ internal static class WriteConditions
             };
     }
 
-    /// <summary>What the client is told when the condition does not hold now; null when it does.</summary>
+    /// <summary>Returns an error if the current object fails the precondition; otherwise, null.</summary>
     public static S3Error? Refusal(WriteCondition condition, ObjectRecord? current, string key)
         => OutcomeErrors.Map(condition.Decide(current), key) is { } error ? Name(error, condition) : null;
 
-    /// <summary>Adds which condition failed.</summary>
+    /// <summary>Adds the name of the failed precondition to an error.</summary>
     public static S3Error Name(S3Error error, WriteCondition condition)
         => error.Code == S3Errors.PreconditionFailed.Code || error.Code == S3Errors.ConditionalRequestConflict.Code ? error.With("Condition", NameOf(condition)) : error;
 

@@ -7,15 +7,13 @@ using Commands = BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Reads and keeps the configuration documents of a request's bucket: what the operations on subresources share.</summary>
+/// <summary>Reads and stores configuration documents for bucket subresource operations.</summary>
 internal sealed class BucketConfigurations(IMetadataStore metadata, TimeProvider time)
 {
-    /// <summary>The body of a request that carries a document.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="integrityMustBeSent">True where S3 refuses a document without Content-MD5 or checksum.</param>
-    /// <param name="cancellationToken">Ends the reading.</param>
-    /// <param name="maxBytes">Longest document.</param>
-    /// <exception cref="S3Exception">MissingRequestBodyError, or the body is not what it promised.</exception>
+    /// <summary>Reads a required request body.</summary>
+    /// <param name="integrityMustBeSent">Whether Content-MD5 or a checksum is required.</param>
+    /// <param name="maxBytes">The maximum body size.</param>
+    /// <exception cref="S3Exception">The body is missing or fails length or checksum validation.</exception>
     public static async ValueTask<byte[]> ReadBodyAsync(
         S3Request request, bool integrityMustBeSent, CancellationToken cancellationToken, long maxBytes = S3Limits.MaxXmlBytes)
     {
@@ -24,7 +22,7 @@ internal sealed class BucketConfigurations(IMetadataStore metadata, TimeProvider
         return bytes.Length > 0 ? bytes : throw new S3Exception(S3Errors.MissingRequestBodyError);
     }
 
-    /// <summary>Replaces the document of a subresource, or removes it with null; the answer is the error, or null when it is done.</summary>
+    /// <summary>Replaces a configuration, or deletes it if the document is null. Returns an error, or null on success.</summary>
     public async ValueTask<S3Error?> SetAsync(S3Request request, string name, string? document, CancellationToken cancellationToken, EventIntent? intent = null)
     {
         var outcome = await metadata.ExecuteAsync(
@@ -41,14 +39,14 @@ internal sealed class BucketConfigurations(IMetadataStore metadata, TimeProvider
         return OutcomeErrors.Map(outcome, request);
     }
 
-    /// <summary>Keeps a document; the answer is 200 or 204, as the operation's definition says.</summary>
+    /// <summary>Stores a configuration and returns the operation's success status (200 or 204).</summary>
     public async ValueTask<S3Response> PutAsync<T>(S3Request request, ConfigurationDocument<T> kind, T document, CancellationToken cancellationToken)
         where T : class
         => await SetAsync(request, kind.Name, kind.Format(document), cancellationToken) is { } error ? error
             : request.Definition.SuccessStatus == StatusCodes.Status204NoContent ? S3Response.NoContent()
             : S3Response.Ok();
 
-    /// <summary>Removes a document; an absent one is no error.</summary>
+    /// <summary>Deletes a configuration. Succeeds if it does not exist.</summary>
     public async ValueTask<S3Response> DeleteAsync(S3Request request, string name, CancellationToken cancellationToken)
         => await SetAsync(request, name, document: null, cancellationToken) is { } error ? error : S3Response.NoContent();
 }

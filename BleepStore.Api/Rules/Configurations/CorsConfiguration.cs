@@ -4,8 +4,8 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Which pages of other origins may use a bucket: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ManageCorsUsing.html</summary>
-/// <param name="Rules">In the order sent; the first that fits decides.</param>
+/// <summary>A bucket's CORS rules: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ManageCorsUsing.html</summary>
+/// <param name="Rules">The rules, in request order. The first match applies.</param>
 internal sealed record CorsConfiguration(ImmutableArray<CorsRule> Rules)
 {
     private const int MaxRules = 100;
@@ -115,14 +115,14 @@ internal sealed record CorsRule
             throw XmlValues.Invalid($"AllowedHeader \"{allowed}\" contains invalid character.");
         }
 
-        // They come back as headers of answers.
+        // These names are echoed in response headers.
         if (ExposeHeaders.FirstOrDefault(name => !IsHeaderName(name)) is { } invalid)
         {
             throw XmlValues.Invalid($"ExposeHeader \"{invalid}\" contains invalid character.");
         }
     }
 
-    /// <summary>True for what S3 takes as the name of a header.</summary>
+    /// <summary>Checks whether S3 accepts a header name.</summary>
     public static bool IsHeaderName(ReadOnlySpan<char> name)
     {
         foreach (var c in name)

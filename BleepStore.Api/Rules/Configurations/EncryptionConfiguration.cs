@@ -3,10 +3,10 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>How objects are encrypted that come without a wish of their own: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucket-encryption.html</summary>
+/// <summary>A bucket's default encryption: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucket-encryption.html</summary>
 /// <param name="Algorithm"><c>AES256</c> or <c>aws:kms</c>.</param>
 /// <param name="KeyId">Id or ARN of the KMS key; null for the default one.</param>
-/// <param name="BucketKeyEnabled">Whether fewer calls to KMS were asked for; null where nothing was said.</param>
+/// <param name="BucketKeyEnabled">Whether S3 Bucket Keys are enabled, or null if unspecified.</param>
 internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, bool? BucketKeyEnabled)
 {
     public const string Aes256 = "AES256";
@@ -17,10 +17,10 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
     public static readonly ConfigurationDocument<EncryptionConfiguration> Document = new(
         "encryption", "ServerSideEncryptionConfiguration", Parse, Write);
 
-    /// <summary>The type of encryption that writes may not ask for, <c>NONE</c> where all are welcome; null where nothing was said.</summary>
+    /// <summary>The encryption type blocked for writes, <c>NONE</c> to allow all types, or null if unspecified.</summary>
     public string? BlockedType { get; init; }
 
-    /// <summary>True where no object may be written under a customer's key.</summary>
+    /// <summary>Whether SSE-C writes are blocked.</summary>
     public bool BlocksCustomerKeys => BlockedType == CustomerKeys;
 
     private static EncryptionConfiguration Parse(XmlNode node)
@@ -30,7 +30,7 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
         var blocked = rule.Child("BlockedEncryptionTypes")?.Allow("EncryptionType").OneOf("EncryptionType", CustomerKeys, Nothing);
         if (rule.Child("ApplyServerSideEncryptionByDefault")?.Allow("SSEAlgorithm", "KMSMasterKeyID") is not { } byDefault)
         {
-            // Who only blocks leaves the default what it is on AWS at least.
+            // A rule that only blocks encryption types defaults to SSE-S3, as in AWS.
             return blocked is null ? throw XmlValues.Malformed() : new EncryptionConfiguration(Aes256, KeyId: null, rule.Flag("BucketKeyEnabled")) { BlockedType = blocked };
         }
 

@@ -4,11 +4,11 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>What becomes of objects by themselves: https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html</summary>
-/// <param name="Rules">In the order sent.</param>
+/// <summary>A bucket's lifecycle rules: https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html</summary>
+/// <param name="Rules">The rules, in request order.</param>
 internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rules)
 {
-    /// <summary>Header that says from which size on objects change their storage class.</summary>
+    /// <summary>The header that sets the minimum object size for transitions.</summary>
     public const string MinimumSizeHeader = "x-amz-transition-default-minimum-object-size";
 
     private const int MaxRules = 1000;
@@ -29,10 +29,10 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
         },
     };
 
-    /// <summary>The value of <see cref="MinimumSizeHeader"/> that the document came with. Nothing depends on it: there are no transitions.</summary>
+    /// <summary>The stored value of <see cref="MinimumSizeHeader"/>. It has no effect because transitions are not supported.</summary>
     public string MinimumSize { get; init; } = DefaultMinimumSize;
 
-    /// <summary>The same with the header's value; null for the default.</summary>
+    /// <summary>Returns a copy with the header value applied. A null header keeps the current value.</summary>
     /// <exception cref="S3Exception">InvalidRequest.</exception>
     public LifecycleConfiguration WithMinimumSize(string? header) => header switch
     {
@@ -65,7 +65,7 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
             throw XmlValues.Invalid("Base level prefix cannot be used in Lifecycle V2, prefixes are only supported in the Filter.");
         }
 
-        // Looked at last: what is wrong is wrong in every release.
+        // Check this last so that validation errors take precedence over NotImplemented.
         return nodes.Any(LifecycleTransitions.Has)
             ? throw new S3Exception(S3Errors.NotImplemented.Because(
                 "Objects do not change their storage class here: lifecycle rules with Transition or NoncurrentVersionTransition are not supported."))

@@ -6,34 +6,34 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Which objects a lifecycle rule is about.</summary>
+/// <summary>Selects the objects to which a lifecycle rule applies.</summary>
 internal sealed record LifecycleFilter
 {
-    /// <summary>Keys start so; null where nothing was said.</summary>
+    /// <summary>The key prefix, or null if unspecified.</summary>
     public string? Prefix { get; init; }
 
-    /// <summary>Tags that an object must have, all of them.</summary>
+    /// <summary>An object must have all of these tags to match.</summary>
     public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
-    /// <summary>Objects are larger.</summary>
+    /// <summary>The exclusive lower bound on object size, in bytes.</summary>
     public long? SizeGreaterThan { get; init; }
 
-    /// <summary>Objects are smaller.</summary>
+    /// <summary>The exclusive upper bound on object size, in bytes.</summary>
     public long? SizeLessThan { get; init; }
 
-    /// <summary>True when the conditions came within <c>And</c>.</summary>
+    /// <summary>Whether the conditions were wrapped in an <c>And</c> element.</summary>
     public bool IsAnd { get; init; }
 
     public bool HasSize => SizeGreaterThan is not null || SizeLessThan is not null;
 
-    /// <summary>True when the object of that key fits; its tags and size count.</summary>
+    /// <summary>Matches an object by key, size and tags.</summary>
     public bool Fits(ObjectRecord record)
         => FitsKey(record.Key)
             && (SizeGreaterThan is null || record.Size > SizeGreaterThan)
             && (SizeLessThan is null || record.Size < SizeLessThan)
             && (Tags.IsEmpty || Tags.All(record.Tags.Contains));
 
-    /// <summary>True when a key fits whose object has neither tags nor size: a delete marker, an upload.</summary>
+    /// <summary>Matches by key only, for delete markers and multipart uploads.</summary>
     public bool FitsKey(string key) => string.IsNullOrEmpty(Prefix) || key.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>Reads the filter or the prefix of a rule.</summary>

@@ -18,25 +18,25 @@ internal sealed record LifecycleRule
 
     public required LifecycleFilter Filter { get; init; }
 
-    /// <summary>False for rules of the older form, whose prefix stands in the rule itself.</summary>
+    /// <summary>False for legacy rules, which have a top-level Prefix instead of a Filter.</summary>
     public required bool HasFilter { get; init; }
 
     /// <summary>Days after which the current version expires.</summary>
     public int? ExpirationDays { get; init; }
 
-    /// <summary>Midnight from which on the current version expires.</summary>
+    /// <summary>The date (midnight UTC) on which the current version expires.</summary>
     public DateTimeOffset? ExpirationDate { get; init; }
 
-    /// <summary>True when a delete marker goes that no version stands behind; null where nothing was said.</summary>
+    /// <summary>Whether to remove delete markers that have no remaining versions, or null if unspecified.</summary>
     public bool? ExpiredObjectDeleteMarker { get; init; }
 
-    /// <summary>Days after which a version goes that is not the current one.</summary>
+    /// <summary>Days after which a noncurrent version is deleted.</summary>
     public int? NoncurrentDays { get; init; }
 
-    /// <summary>Noncurrent versions that are kept all the same.</summary>
+    /// <summary>The number of most recent noncurrent versions to retain regardless of age.</summary>
     public int? NewerNoncurrentVersions { get; init; }
 
-    /// <summary>Days after which an open upload is aborted.</summary>
+    /// <summary>Days after which an incomplete multipart upload is aborted.</summary>
     public int? AbortUploadDays { get; init; }
 
     public static LifecycleRule Parse(XmlNode node)
@@ -115,7 +115,7 @@ internal sealed record LifecycleRule
             return this;
         }
 
-        // Exactly one of the three says when.
+        // Exactly one of these elements is required.
         return node.Allow("Days", "Date", "ExpiredObjectDeleteMarker").Children.Length == 1
             ? this with
             {

@@ -4,13 +4,13 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Reads what lifecycle actions share, and checks transitions: they do not exist here, but a wrong one is wrong before it is missing.</summary>
+/// <summary>Parses lifecycle dates and validates transitions. Transitions are unsupported, but invalid ones still get S3's validation errors.</summary>
 internal static class LifecycleTransitions
 {
-    /// <summary>True when a rule has transitions, one or several.</summary>
+    /// <summary>Checks whether a rule contains any transitions.</summary>
     public static bool Has(XmlNode rule) => rule.Children.Any(child => child.Name is "Transition" or "NoncurrentVersionTransition");
 
-    /// <summary>True when the rule has transitions, all of them well formed.</summary>
+    /// <summary>Validates a rule's transitions and returns whether it has any.</summary>
     public static bool Check(XmlNode rule)
     {
         foreach (var transition in rule.All("Transition"))
@@ -43,7 +43,7 @@ internal static class LifecycleTransitions
     }
 
     /// <summary>The <c>Date</c> of an action; null when absent.</summary>
-    /// <exception cref="S3Exception">MalformedXML for no date, InvalidArgument for another time than midnight.</exception>
+    /// <exception cref="S3Exception">MalformedXML if the date is invalid; InvalidArgument if it is not midnight UTC.</exception>
     public static DateTimeOffset? ReadDate(XmlNode action)
     {
         if (action.Word("Date") is not { } text)

@@ -6,24 +6,24 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Where the access log of a bucket goes: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ServerLogs.html</summary>
+/// <summary>A bucket's access logging settings: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ServerLogs.html</summary>
 internal sealed record LoggingConfiguration
 {
-    /// <summary>What a bucket has that is not logged: an empty document.</summary>
+    /// <summary>The empty configuration, which disables logging.</summary>
     public static readonly LoggingConfiguration Default = new() { TargetBucket = null };
 
     public static readonly ConfigurationDocument<LoggingConfiguration> Document = new("logging", "BucketLoggingStatus", Parse, Write);
 
-    /// <summary>Bucket that gets the log objects; null when nothing is logged.</summary>
+    /// <summary>The bucket that receives log objects, or null if logging is disabled.</summary>
     public required string? TargetBucket { get; init; }
 
-    /// <summary>What their keys start with.</summary>
+    /// <summary>The key prefix for log objects.</summary>
     public string TargetPrefix { get; init; } = "";
 
-    /// <summary>Who else may read the log objects.</summary>
+    /// <summary>Additional ACL grants for log objects.</summary>
     public ImmutableArray<LogGrant> TargetGrants { get; init; } = [];
 
-    /// <summary>How their keys are made; null where nothing was said, which is the simple form.</summary>
+    /// <summary>The key format. Null selects the simple format.</summary>
     public LogKeyFormat? KeyFormat { get; init; }
 
     private static LoggingConfiguration Parse(XmlNode node)
@@ -101,7 +101,7 @@ internal sealed record LoggingConfiguration
     }
 }
 
-/// <summary>How the keys of log objects are made.</summary>
+/// <summary>The key format for access log objects.</summary>
 internal enum LogKeyFormat
 {
     Simple,
@@ -111,8 +111,8 @@ internal enum LogKeyFormat
 
 /// <summary>One grant on the log objects.</summary>
 /// <param name="GranteeType"><c>CanonicalUser</c>, <c>Group</c> or <c>AmazonCustomerByEmail</c>.</param>
-/// <param name="Grantee">Canonical id, URI or address.</param>
-/// <param name="Permission">One of an access control list's.</param>
+/// <param name="Grantee">A canonical ID, group URI or email address.</param>
+/// <param name="Permission">An ACL permission name.</param>
 internal sealed record LogGrant(string GranteeType, string Grantee, string Permission)
 {
     public const string ByEmail = "AmazonCustomerByEmail";
@@ -134,7 +134,6 @@ internal sealed record LogGrant(string GranteeType, string Grantee, string Permi
             : throw XmlValues.Malformed();
     }
 
-    /// <summary>The same as a grant of an object's access control list.</summary>
     public AclGrant ToAclGrant() => new(
         GranteeType == "Group" ? GranteeKind.Group : GranteeKind.CanonicalUser,
         Grantee,

@@ -4,19 +4,18 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Which events of a bucket are told to whom: https://docs.aws.amazon.com/AmazonS3/latest/userguide/EventNotifications.html</summary>
-/// <param name="Targets">Topics, queues and functions, in the order of AWS's answers.</param>
-/// <param name="EventBridge">True when all events go to the event bus.</param>
+/// <summary>A bucket's event notifications: https://docs.aws.amazon.com/AmazonS3/latest/userguide/EventNotifications.html</summary>
+/// <param name="Targets">Topics, queues and functions, in AWS response order.</param>
+/// <param name="EventBridge">Whether the document contains an EventBridgeConfiguration element.</param>
 internal sealed record NotificationConfiguration(ImmutableArray<NotificationTarget> Targets, bool EventBridge)
 {
     private const int MaxTargets = 100;
 
-    /// <summary>What a bucket has that tells nobody: an empty document.</summary>
+    /// <summary>The empty configuration, which disables notifications.</summary>
     public static readonly NotificationConfiguration Default = new([], EventBridge: false);
 
     public static readonly ConfigurationDocument<NotificationConfiguration> Document = new("notification", "NotificationConfiguration", Parse, Write);
 
-    /// <summary>True when there is nothing to keep.</summary>
     public bool IsEmpty => Targets.IsEmpty && !EventBridge;
 
     private static NotificationConfiguration Parse(XmlNode node)
@@ -53,7 +52,7 @@ internal sealed record NotificationConfiguration(ImmutableArray<NotificationTarg
         }
     }
 
-    // One event of one key must not have two targets: nobody could say which of them is told.
+    // Overlapping rules would make the destination of an event ambiguous.
     private static void RefuseOverlaps(ImmutableArray<NotificationTarget> targets)
     {
         for (var i = 0; i < targets.Length; i++)

@@ -17,6 +17,6 @@ internal static class NotificationEvents
         ],
         StringComparer.Ordinal);
 
-    /// <summary>True for an event type or mask that a configuration may name.</summary>
+    /// <summary>Checks whether an event type or wildcard is valid in a configuration.</summary>
     public static bool IsSupported(string name) => Supported.Contains(name);
 }

@@ -7,11 +7,11 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>What can be told of events.</summary>
+/// <summary>A notification destination type: topic, queue or function.</summary>
 /// <param name="Element">Name of its element in the document.</param>
 /// <param name="ArnElement">Name of the element that holds its ARN.</param>
-/// <param name="Service">Service that its ARN names.</param>
-/// <param name="Noun">What it is, in messages.</param>
+/// <param name="Service">The service component of the ARN.</param>
+/// <param name="Noun">The name used in error messages.</param>
 internal sealed record NotificationKind(string Element, string ArnElement, string Service, string Noun)
 {
     public static readonly ImmutableArray<NotificationKind> All =
@@ -26,7 +26,7 @@ internal sealed record NotificationKind(string Element, string ArnElement, strin
             && text.Split(':')[2] == Service && text.All(c => c is > ' ' and <= '~');
 }
 
-/// <summary>One target of a bucket's events and what it wants to be told.</summary>
+/// <summary>A notification destination with its event and key filters.</summary>
 internal sealed record NotificationTarget
 {
     private const int MaxFilterBytes = 1024;
@@ -38,16 +38,16 @@ internal sealed record NotificationTarget
 
     public required string Arn { get; init; }
 
-    /// <summary>Event types, <c>s3:ObjectCreated:*</c> and the like, in the order sent.</summary>
+    /// <summary>Event types such as <c>s3:ObjectCreated:*</c>, in request order.</summary>
     public required ImmutableArray<string> Events { get; init; }
 
-    /// <summary>Only keys that start so; null for all.</summary>
+    /// <summary>The key prefix filter, or null to match all keys.</summary>
     public string? Prefix { get; init; }
 
-    /// <summary>Only keys that end so; null for all.</summary>
+    /// <summary>The key suffix filter, or null to match all keys.</summary>
     public string? Suffix { get; init; }
 
-    /// <summary>Name of the target that the ARN stands for: its last part.</summary>
+    /// <summary>The target name, taken from the last component of the ARN.</summary>
     public string Name => Arn[(Arn.LastIndexOf(':') + 1)..];
 
     public static NotificationTarget Parse(XmlNode node, NotificationKind kind)
@@ -106,7 +106,7 @@ internal sealed record NotificationTarget
         writer.End();
     }
 
-    /// <summary>True when some key and event would be told to both.</summary>
+    /// <summary>Checks whether any event could match both targets.</summary>
     public bool Overlaps(NotificationTarget other)
         => Events.Any(mine => other.Events.Any(theirs => EventRule.Covers(mine, theirs) || EventRule.Covers(theirs, mine)))
             && HaveCommon(Prefix, other.Prefix, (text, start) => text.StartsWith(start, StringComparison.Ordinal))

@@ -3,29 +3,29 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Whose the objects of a bucket are, and whether lists of access control count.</summary>
+/// <summary>Determines who owns uploaded objects and whether ACLs apply.</summary>
 internal enum ObjectOwnership
 {
-    /// <summary>The writer's. What a bucket without ownership controls does.</summary>
+    /// <summary>The uploader owns the object. This is the default.</summary>
     ObjectWriter,
 
-    /// <summary>The writer's, unless it gives the bucket's owner full control: then that owner's.</summary>
+    /// <summary>The bucket owner owns objects uploaded with bucket-owner-full-control. The uploader owns all other objects.</summary>
     BucketOwnerPreferred,
 
-    /// <summary>The bucket owner's, and no list counts.</summary>
+    /// <summary>The bucket owner owns all objects, and ACLs are disabled.</summary>
     BucketOwnerEnforced,
 }
 
 /// <summary>The ownership controls of a bucket: https://docs.aws.amazon.com/AmazonS3/latest/userguide/about-object-ownership.html</summary>
-/// <param name="Ownership">The one rule.</param>
+/// <param name="Ownership">The Object Ownership setting.</param>
 internal sealed record OwnershipControls(ObjectOwnership Ownership)
 {
     public static readonly ConfigurationDocument<OwnershipControls> Document = new("ownershipControls", "OwnershipControls", Parse, Write);
 
-    /// <summary>The bucket's ownership; the writer's where it has no controls.</summary>
+    /// <summary>Returns the bucket's setting, which defaults to ObjectWriter.</summary>
     public static ObjectOwnership Of(BucketRecord bucket) => Document.Find(bucket)?.Ownership ?? ObjectOwnership.ObjectWriter;
 
-    /// <summary>The ownership of that name; null for no name that S3 knows.</summary>
+    /// <summary>Parses a setting name, or returns null if it is unknown.</summary>
     public static ObjectOwnership? Named(string name) => name switch
     {
         "ObjectWriter" => ObjectOwnership.ObjectWriter,

@@ -4,18 +4,18 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>What a bucket does against being public: https://docs.aws.amazon.com/AmazonS3/latest/userguide/access-control-block-public-access.html</summary>
-/// <param name="BlockPublicAcls">Refuses new lists that grant to everybody.</param>
-/// <param name="IgnorePublicAcls">Passes over such grants.</param>
-/// <param name="BlockPublicPolicy">Refuses a new policy that is public.</param>
-/// <param name="RestrictPublicBuckets">Keeps a public policy from allowing others than the owner's account.</param>
+/// <summary>Block Public Access settings: https://docs.aws.amazon.com/AmazonS3/latest/userguide/access-control-block-public-access.html</summary>
+/// <param name="BlockPublicAcls">Rejects new public ACLs.</param>
+/// <param name="IgnorePublicAcls">Ignores public ACL grants.</param>
+/// <param name="BlockPublicPolicy">Rejects new public bucket policies.</param>
+/// <param name="RestrictPublicBuckets">Limits access through a public policy to the owner's account.</param>
 internal sealed record PublicAccessBlock(bool BlockPublicAcls, bool IgnorePublicAcls, bool BlockPublicPolicy, bool RestrictPublicBuckets)
 {
     public static readonly PublicAccessBlock None = new(BlockPublicAcls: false, IgnorePublicAcls: false, BlockPublicPolicy: false, RestrictPublicBuckets: false);
 
     public static readonly ConfigurationDocument<PublicAccessBlock> Document = new("publicAccessBlock", "PublicAccessBlockConfiguration", Parse, Write);
 
-    /// <summary>The bucket's; nothing is blocked where it has none.</summary>
+    /// <summary>Returns the bucket's settings. By default, nothing is blocked.</summary>
     public static PublicAccessBlock Of(BucketRecord bucket) => Document.Find(bucket) ?? None;
 
     private static PublicAccessBlock Parse(XmlNode node)

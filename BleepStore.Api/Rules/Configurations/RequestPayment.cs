@@ -2,13 +2,12 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Who pays for requests to a bucket: https://docs.aws.amazon.com/AmazonS3/latest/userguide/RequesterPaysBuckets.html</summary>
+/// <summary>A bucket's Requester Pays setting: https://docs.aws.amazon.com/AmazonS3/latest/userguide/RequesterPaysBuckets.html</summary>
 /// <param name="Payer"><c>BucketOwner</c> or <c>Requester</c>.</param>
 internal sealed record RequestPayment(string Payer)
 {
     public const string Requester = "Requester";
 
-    /// <summary>What a bucket has that was never configured.</summary>
     public static readonly RequestPayment Default = new("BucketOwner");
 
     public static readonly ConfigurationDocument<RequestPayment> Document = new(

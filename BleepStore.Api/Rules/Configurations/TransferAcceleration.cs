@@ -2,14 +2,10 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>
-/// Whether a bucket answers under the accelerated host names. Kept and shown for the clients that set it; there is one way to this server, so it
-/// changes nothing.
-/// </summary>
+/// <summary>A bucket's Transfer Acceleration state. It is stored for client compatibility and has no effect.</summary>
 /// <param name="Status"><c>Enabled</c> or <c>Suspended</c>; null for a bucket that was never configured.</param>
 internal sealed record TransferAcceleration(string? Status)
 {
-    /// <summary>What a bucket has that was never configured: an empty document.</summary>
     public static readonly TransferAcceleration Default = new(Status: null);
 
     public static readonly ConfigurationDocument<TransferAcceleration> Document = new(

@@ -5,23 +5,23 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>How a bucket is served to browsers: https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html</summary>
+/// <summary>Static website settings: https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html</summary>
 internal sealed record WebsiteConfiguration
 {
     private const int MaxRules = 50;
 
     public static readonly ConfigurationDocument<WebsiteConfiguration> Document = new("website", "WebsiteConfiguration", Parse, Write);
 
-    /// <summary>Where all requests are sent; null for a website of the bucket's own objects.</summary>
+    /// <summary>The redirect for all requests, or null to serve the bucket's objects.</summary>
     public WebsiteRedirect? RedirectAll { get; init; }
 
-    /// <summary>What is added to the key of a directory; null only where all requests are redirected.</summary>
+    /// <summary>The index document name appended to directory paths. Null only if all requests are redirected.</summary>
     public string? IndexSuffix { get; init; }
 
-    /// <summary>Key of the object that is shown with an error of the 4XX class; null for none.</summary>
+    /// <summary>The key of the custom document for 4xx errors, or null.</summary>
     public string? ErrorKey { get; init; }
 
-    /// <summary>In the order sent; the first that fits decides.</summary>
+    /// <summary>The routing rules, in request order. The first match applies.</summary>
     public ImmutableArray<RoutingRule> RoutingRules { get; init; } = [];
 
     private static WebsiteConfiguration Parse(XmlNode node)
@@ -102,20 +102,20 @@ internal sealed record WebsiteConfiguration
     }
 }
 
-/// <summary>Sends a request of a website elsewhere when its key or its error fits.</summary>
+/// <summary>Redirects website requests that match a key prefix and error status.</summary>
 internal sealed record RoutingRule
 {
-    /// <summary>Keys start so; null for all.</summary>
+    /// <summary>The key prefix, or null to match all keys.</summary>
     public string? KeyPrefix { get; init; }
 
-    /// <summary>The error that the request would be answered with; null for any answer.</summary>
+    /// <summary>The HTTP error status to match, or null to redirect before the object is read.</summary>
     public int? ErrorCode { get; init; }
 
     public required WebsiteRedirect Redirect { get; init; }
 
-    /// <summary>True when the request fits.</summary>
-    /// <param name="key">Its key.</param>
-    /// <param name="errorCode">The error it would be answered with; null before that is known.</param>
+    /// <summary>Checks whether the rule matches a request.</summary>
+    /// <param name="key">The requested key.</param>
+    /// <param name="errorCode">The HTTP error status, or null if the object has not been read yet.</param>
     public bool Fits(string key, int? errorCode)
         => ErrorCode == errorCode && (KeyPrefix is null || key.StartsWith(KeyPrefix, StringComparison.Ordinal));
 

@@ -4,26 +4,26 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Where a website sends a browser instead of an answer.</summary>
+/// <summary>The destination of a website redirect.</summary>
 internal sealed record WebsiteRedirect
 {
     private const int MovedPermanently = 301;
 
-    /// <summary><c>http</c> or <c>https</c>; null for that of the request.</summary>
+    /// <summary><c>http</c> or <c>https</c>, or null to use the request's scheme.</summary>
     public string? Protocol { get; init; }
 
-    /// <summary>Null for the host of the request.</summary>
+    /// <summary>The target host, or null to use the request's host.</summary>
     public string? HostName { get; init; }
 
-    /// <summary>What takes the place of the prefix that fitted; null to keep the key.</summary>
+    /// <summary>The replacement for the matched prefix, or null to keep it.</summary>
     public string? ReplaceKeyPrefixWith { get; init; }
 
-    /// <summary>What takes the place of the whole key; null to keep it.</summary>
+    /// <summary>The replacement for the entire key, or null to keep it.</summary>
     public string? ReplaceKeyWith { get; init; }
 
     public int? HttpRedirectCode { get; init; }
 
-    /// <summary>Status of the answer.</summary>
+    /// <summary>The HTTP status code, which defaults to 301.</summary>
     public int Status => HttpRedirectCode ?? MovedPermanently;
 
     public static WebsiteRedirect Parse(XmlNode node)
@@ -50,7 +50,7 @@ internal sealed record WebsiteRedirect
             : throw XmlValues.Invalid("You can only define ReplaceKeyPrefix or ReplaceKey but not both.");
     }
 
-    /// <summary>Refuses what no <c>Location</c> header could carry.</summary>
+    /// <summary>Rejects characters that are invalid in a <c>Location</c> header.</summary>
     public void CheckTexts()
     {
         foreach (var text in (string?[])[HostName, ReplaceKeyPrefixWith, ReplaceKeyWith])

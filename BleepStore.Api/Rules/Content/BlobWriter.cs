@@ -6,26 +6,24 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Writes bytes as segments before the command that names them, and takes them back when that command was certainly refused.</summary>
+/// <summary>Writes object data before its metadata is committed, and deletes the data if the commit is known to have failed.</summary>
 internal sealed partial class BlobWriter(
     IObjectStorage storage, BlobIdSource ids, FreeSpaceGuard freeSpace, InlineLimit inline, ILogger<BlobWriter> logger)
 {
-    /// <summary>
-    /// Reads <paramref name="content"/> to its end: a small body stays in memory, to travel in its command; any other becomes one durable blob.
-    /// </summary>
-    /// <param name="length">Plain length in bytes; null when only the end of the content will tell.</param>
-    /// <param name="dataKey">Encrypts the bytes; null to write them as they are.</param>
-    /// <exception cref="StorageFullException">There is no room; nothing is left behind.</exception>
+    /// <summary>Consumes <paramref name="content"/>. Small bodies are buffered for inline storage; larger bodies are written to a durable blob.</summary>
+    /// <param name="length">The plaintext length in bytes, or null if unknown.</param>
+    /// <param name="dataKey">The encryption key, or null to store plaintext.</param>
+    /// <exception cref="StorageFullException">There is not enough free space. No partial data remains.</exception>
     public ValueTask<WrittenContent> WriteAsync(
         string bucket, string key, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // A row needs room too.
+        // Even an empty or inline object needs space for its metadata.
         RequireSpace(length ?? 0);
         return length is null ? WriteUnknownAsync(bucket, key, content, isPart, dataKey, cancellationToken)
             : WriteFittingAsync(bucket, key, content, length, isPart, dataKey, cancellationToken);
     }
 
-    // Whether it is small shows at its end, or where that does not come in time.
+    // Read one byte past the inline limit to determine whether the body fits inline.
     private async ValueTask<WrittenContent> WriteUnknownAsync(
         string bucket, string key, Stream content, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
@@ -35,7 +33,7 @@ internal sealed partial class BlobWriter(
             bucket, key, continued, start.Length <= inline.Bytes ? start.Length : null, isPart, dataKey, cancellationToken);
     }
 
-    /// <summary>Writes a body in the shape that its length asks for; one of unknown length is no small one.</summary>
+    /// <summary>Stores a body inline or as a blob, depending on its length. A body of unknown length is stored as a blob.</summary>
     private async ValueTask<WrittenContent> WriteFittingAsync(
         string bucket, string key, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
@@ -63,11 +61,11 @@ internal sealed partial class BlobWriter(
         return new WrittenContent([ToSegment(blob) with { Length = SealedLayout.PlainLength(blob.Length), KeySalt = keySalt }], default);
     }
 
-    /// <summary>True when the backend can make the copy by itself: the bytes are a plain blob, and the copy is to be one too.</summary>
+    /// <summary>Checks whether the backend can copy directly, which requires an unencrypted source blob and a length above the inline limit.</summary>
     public bool CanCopy(Segment source, long length)
         => source is { Kind: SegmentKind.Blob, KeySalt.IsEmpty: true } && length > inline.Bytes;
 
-    /// <summary>Makes a blob of its own from verified bytes of another.</summary>
+    /// <summary>Verifies a range of a blob and copies it to a new blob.</summary>
     public async ValueTask<WrittenContent> CopyAsync(
         string bucket, string key, Segment source, long offset, long length, bool isPart, CancellationToken cancellationToken)
     {
@@ -79,11 +77,11 @@ internal sealed partial class BlobWriter(
         }
         catch (FileNotFoundException)
         {
-            throw new BlobCorruptException(new BlobId(source.BlobId), "it is absent", isAbsent: true);
+            throw new BlobCorruptException(new BlobId(source.BlobId), "data is missing", isAbsent: true);
         }
     }
 
-    /// <summary>Carries out the command that names <paramref name="content"/>. Where it is certainly not applied, blobs are deleted.</summary>
+    /// <summary>Commits the command that references <paramref name="content"/>. Deletes the blobs if the command was definitely not applied.</summary>
     public async ValueTask<WriteOutcome> CommitAsync(
         IMetadataStore metadata, MetadataCommand<WriteOutcome> command, WrittenContent content, CancellationToken cancellationToken)
     {
@@ -104,11 +102,11 @@ internal sealed partial class BlobWriter(
         }
     }
 
-    /// <summary>True when a command was certainly not applied.</summary>
+    /// <summary>Checks whether an exception guarantees that the command was not applied.</summary>
     public static bool IsRefusal(Exception e)
         => e is OperationCanceledException or MetadataBusyException or MetadataFullException or MetadataUnavailableException { OutcomeUnknown: false };
 
-    /// <summary>Deletes bytes that no row names and none will. A failure leaves them to the sweep; inline bytes went nowhere.</summary>
+    /// <summary>Deletes blobs that will never be referenced. If deletion fails, the orphan sweep handles them. Inline data needs no cleanup.</summary>
     public async ValueTask DropAsync(WrittenContent content)
     {
         foreach (var segment in content.Segments.Where(segment => segment.Kind == SegmentKind.Blob))
@@ -124,7 +122,7 @@ internal sealed partial class BlobWriter(
         }
     }
 
-    /// <summary>What the storage knows of a segment's bytes: of encrypted ones it knows the ciphertext alone.</summary>
+    /// <summary>Converts a segment to a storage reference. For encrypted segments, the length is the ciphertext length.</summary>
     public static StoredBlob ToBlob(Segment segment) => new(
         new BlobId(segment.BlobId),
         segment.Backend,
@@ -140,7 +138,7 @@ internal sealed partial class BlobWriter(
 
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // The room of the seal also lets the source be asked for its end: only then has it kept all its promises.
+        // The space reserved for the checksum also allows a final read at the end of the stream, which triggers the source's validation.
         var bytes = new byte[length + (dataKey is null ? 0 : SealedLayout.TagBytes) + InlineBody.SealBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)
@@ -148,13 +146,13 @@ internal sealed partial class BlobWriter(
             filled += count;
             if (filled > length)
             {
-                throw new InvalidDataException("More bytes came than were announced.");
+                throw new InvalidDataException("The body is longer than its declared length.");
             }
         }
 
         if (filled < length)
         {
-            throw new EndOfStreamException("Fewer bytes came than were announced.");
+            throw new EndOfStreamException("The body is shorter than its declared length.");
         }
 
         if (length == 0)
@@ -169,7 +167,7 @@ internal sealed partial class BlobWriter(
         return new WrittenContent([segment], bytes);
     }
 
-    // In place: behind the plain bytes is room for the tag.
+    // Encrypts in place. The buffer has space for the authentication tag after the plaintext.
     private static ReadOnlyMemory<byte> Encrypt(BlobId id, Span<byte> bytes, DataKey dataKey)
     {
         using var cipher = dataKey.CreateSegment(id, out var keySalt);
@@ -190,7 +188,7 @@ internal sealed partial class BlobWriter(
 
     private static partial class Log
     {
-        [LoggerMessage(1101, LogLevel.Warning, "Blob {Blob} of a refused request could not be deleted; the next start sweeps it")]
+        [LoggerMessage(1101, LogLevel.Warning, "Failed to delete blob {Blob} of a rejected request; leaving it for the orphan sweep")]
         public static partial void NotDropped(ILogger logger, BlobId blob, Exception exception);
     }
 }

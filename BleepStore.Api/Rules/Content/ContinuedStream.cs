@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Bytes that were read ahead, and then what is left of the stream they came from, which stays its owner's.</summary>
+/// <summary>Reads a buffered prefix followed by the rest of a stream. Does not dispose the underlying stream.</summary>
 internal sealed class ContinuedStream(ReadOnlyMemory<byte> start, Stream rest) : ForwardStream
 {
     private ReadOnlyMemory<byte> _start = start;

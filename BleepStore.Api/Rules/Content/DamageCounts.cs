@@ -1,16 +1,16 @@
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>What came upon damaged bytes.</summary>
+/// <summary>The activity that detected data corruption.</summary>
 internal enum DamageSource
 {
-    /// <summary>A request that wanted them.</summary>
+    /// <summary>A client request.</summary>
     Read,
 
     Scrub,
     Fsck,
 }
 
-/// <summary>Counts how often this process came upon damaged bytes, for the metrics. Thread safe.</summary>
+/// <summary>Thread-safe counters of corruption detected by this process, exposed as metrics.</summary>
 internal sealed class DamageCounts
 {
     private readonly long[] _counts = new long[Enum.GetValues<DamageSource>().Length];

@@ -3,7 +3,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Computes MD5 and a checksum of what is read through it: for copies, whose bytes no client sends.</summary>
+/// <summary>Computes the MD5 and checksum of data as it is read. Used for server-side copies.</summary>
 internal sealed class DigestingStream(Stream source, ChecksumAlgorithm algorithm) : ForwardStream
 {
     private readonly Md5Digest _md5 = new();
@@ -23,7 +23,7 @@ internal sealed class DigestingStream(Stream source, ChecksumAlgorithm algorithm
         return count;
     }
 
-    /// <summary>Some sources give up what they hold only asynchronously.</summary>
+    /// <summary>Disposes the source asynchronously, which some streams require to release their resources.</summary>
     public override async ValueTask DisposeAsync()
     {
         await source.DisposeAsync();

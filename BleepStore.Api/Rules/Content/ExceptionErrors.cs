@@ -4,7 +4,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Which S3 error an exception becomes: one line each.</summary>
+/// <summary>Maps exceptions to S3 errors.</summary>
 internal static class ExceptionErrors
 {
     public static S3Error Map(Exception exception) => exception switch

@@ -4,13 +4,13 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// Keeps the last part of a disk free: below <c>storage.min_free</c> on the file system of the bytes or of the metadata nothing is added,
-/// while deletes, collection and checkpoints go on. Thread safe.
+/// Rejects writes when free space on the data or metadata file system falls below <c>storage.min_free</c>. Deletes, garbage collection and
+/// checkpoints continue. Thread-safe.
 /// </summary>
-/// <param name="blobSpace">Free and total bytes where blobs live; total null when unknown, both null when unbounded.</param>
-/// <param name="metadataSpace">Free and total bytes where the metadata lives.</param>
+/// <param name="blobSpace">Measures blob storage. Total is null if unknown; both values are null if storage is unbounded.</param>
+/// <param name="metadataSpace">Measures metadata storage.</param>
 /// <param name="minFree">Bytes that must stay free; null for the larger of 1 GiB and 2% of each file system.</param>
-/// <param name="time">Clock of the cache.</param>
+/// <param name="time">The clock used to expire cached measurements.</param>
 internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> metadataSpace, long? minFree, TimeProvider time)
 {
     private const long DefaultMinFree = 1L << 30;
@@ -20,7 +20,7 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
 
     private Room? _room;
 
-    /// <summary>The guard of a store; what is not on a disk is bounded by itself alone.</summary>
+    /// <summary>Creates a guard for a store. Backends without a local path are limited only by their own capacity.</summary>
     public static FreeSpaceGuard Of(
         IObjectStorage storage, string? storagePath, IMetadataStore metadata, string? metadataPath, long? minFree, TimeProvider time)
         => new(
@@ -30,7 +30,8 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
             time);
 
     /// <summary>
-    /// True when <paramref name="bytes"/> more would leave enough free. A look at most a second old decides, less what was let in since.
+    /// Checks whether writing <paramref name="bytes"/> would leave enough free space. Uses a measurement up to one second old, minus the writes
+    /// admitted since then.
     /// </summary>
     public bool CanAddBytes(long bytes)
     {
@@ -39,7 +40,7 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
             return true;
         }
 
-        // What was let in may have been refused or deleted again, so a refusal needs a fresh look.
+        // Admitted writes may have failed or been deleted, so measure again before rejecting.
         return Look().TryTake(bytes);
     }
 
@@ -52,7 +53,7 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
             return long.MaxValue;
         }
 
-        // What has no size of its own, such as a bounded memory, needs no reserve.
+        // Backends that report no total size, such as the memory backend, need no reserve.
         var reserve = space.Total is { } total ? minFree ?? Math.Max(DefaultMinFree, total / 100 * DefaultMinFreePercent) : 0;
         return free - reserve;
     }
@@ -76,12 +77,12 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
     }
 }
 
-/// <summary>Room of a file system.</summary>
+/// <summary>The free and total space of a file system.</summary>
 /// <param name="Free">Bytes free to this process; null when unbounded or unknown.</param>
-/// <param name="Total">Size in bytes; null when it has none.</param>
+/// <param name="Total">The total size in bytes, or null if unknown.</param>
 internal readonly record struct DiskSpace(long? Free, long? Total)
 {
-    /// <summary>The file system that holds an existing path.</summary>
+    /// <summary>Measures the file system that contains an existing path.</summary>
     public static DiskSpace Of(string path, long? free)
     {
         try

@@ -5,35 +5,35 @@ using BleepStore.Storage.Checksums;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// The bytes of an inline segment as the metadata store keeps them: the bytes, encrypted or plain, then their CRC-32C (4 bytes, little-endian) over the blob
-/// id and them, so that a flipped bit or a row of another blob is found whatever the engine.
+/// The storage format of an inline segment: the data (encrypted or plaintext), followed by a 4-byte little-endian CRC-32C of the blob ID and data.
+/// The checksum detects corrupt or misplaced rows in any metadata engine.
 /// </summary>
 internal static class InlineBody
 {
-    /// <summary>Bytes that sealing adds.</summary>
+    /// <summary>The checksum size in bytes.</summary>
     public const int SealBytes = 4;
 
     private const int BlobIdBytes = 16;
 
-    /// <summary>Writes the checksum behind the bytes, into the last <see cref="SealBytes"/> of <paramref name="bytes"/>.</summary>
+    /// <summary>Writes the checksum to the last <see cref="SealBytes"/> bytes of <paramref name="bytes"/>.</summary>
     public static void Seal(BlobId id, Span<byte> bytes)
         => BinaryPrimitives.WriteUInt32LittleEndian(bytes[^SealBytes..], Checksum(id, bytes[..^SealBytes]));
 
-    /// <summary>The bytes of a row.</summary>
-    /// <param name="sealedBytes">What the store keeps.</param>
-    /// <param name="length">Their length without the checksum, as the segment says.</param>
-    /// <exception cref="BlobCorruptException">They are not what was written.</exception>
+    /// <summary>Verifies a stored row and returns its data.</summary>
+    /// <param name="sealedBytes">The stored data, including the checksum.</param>
+    /// <param name="length">The expected length, excluding the checksum.</param>
+    /// <exception cref="BlobCorruptException">The length or checksum does not match.</exception>
     public static ReadOnlyMemory<byte> Open(BlobId id, ReadOnlyMemory<byte> sealedBytes, long length)
     {
         if (sealedBytes.Length != length + SealBytes)
         {
-            throw new BlobCorruptException(id, $"its row has {sealedBytes.Length} bytes instead of {length + SealBytes}");
+            throw new BlobCorruptException(id, $"inline data has {sealedBytes.Length} bytes instead of {length + SealBytes}");
         }
 
         var plain = sealedBytes[..^SealBytes];
         return BinaryPrimitives.ReadUInt32LittleEndian(sealedBytes.Span[^SealBytes..]) == Checksum(id, plain.Span)
             ? plain
-            : throw new BlobCorruptException(id, "its row fails its checksum");
+            : throw new BlobCorruptException(id, "checksum mismatch in inline data");
     }
 
     private static uint Checksum(BlobId id, ReadOnlySpan<byte> plain)

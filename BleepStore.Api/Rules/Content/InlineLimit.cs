@@ -2,11 +2,11 @@ using BleepStore.Api.Rules.Encryption;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Up to how many plain bytes a body travels in its command instead of becoming a blob.</summary>
+/// <summary>The largest plaintext body that is stored inline in metadata instead of as a blob.</summary>
 internal sealed record InlineLimit(int Bytes)
 {
-    /// <summary>The configured threshold, as far as an engine can carry it; 0 where it carries nothing.</summary>
+    /// <summary>Caps the configured threshold at the engine's limit. The result is 0 if the engine cannot store inline data.</summary>
     /// <param name="wanted">The configured threshold in bytes.</param>
-    /// <param name="engineBytes">What the engine carries in a command.</param>
+    /// <param name="engineBytes">The engine's maximum inline payload per command.</param>
     public static InlineLimit Of(long wanted, int engineBytes) => new((int)Math.Clamp(engineBytes - InlineBody.SealBytes - SealedLayout.TagBytes, 0, wanted));
 }

@@ -4,26 +4,25 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Bytes copied into segments of their own, with what is known of them.</summary>
+/// <summary>Copied object data with its ETag and checksum.</summary>
 internal sealed record CopiedContent(WrittenContent Content, string ETag, ChecksumRecord Checksum);
 
-/// <summary>The keys of a copy.</summary>
-/// <param name="Source">Key of the bytes that are copied; null when they are plain.</param>
-/// <param name="Target">Encrypts the copy; null to leave it plain.</param>
+/// <summary>The encryption keys for a copy.</summary>
+/// <param name="Source">The source key, or null if the source is unencrypted.</param>
+/// <param name="Target">The destination key, or null to store plaintext.</param>
 internal readonly record struct CopyKeys(DataKey? Source, DataKey? Target);
 
-/// <summary>Copies a range of an object, always through verification, so that a copy never blesses rot.</summary>
+/// <summary>Copies a range of an object. The source is always verified so that corrupt data never receives a new, valid checksum.</summary>
 internal sealed class ObjectCopier(ObjectReader reader, BlobWriter blobs)
 {
     /// <summary>Copies <paramref name="length"/> bytes from <paramref name="offset"/>.</summary>
-    /// <param name="algorithm">Checksum the copy gets.</param>
-    /// <param name="keys">Those of source and copy.</param>
+    /// <param name="algorithm">The checksum algorithm for the copy.</param>
     public async ValueTask<CopiedContent> CopyAsync(
         ObjectRecord source, long offset, long length, string bucket, string key, ChecksumAlgorithm algorithm, bool isPart, CopyKeys keys, CancellationToken cancellationToken)
     {
         if (!isPart && keys.Target is null && length == source.Size && IsKnown(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length))
         {
-            // One whole blob whose digests are known: the backend verifies and copies it by itself.
+            // The source is a single blob with known digests, so the backend can verify and copy it directly.
             var copied = await blobs.CopyAsync(bucket, key, source.Segments[0], 0, length, isPart, cancellationToken);
             return new CopiedContent(copied, source.ETag, known);
         }

@@ -5,14 +5,14 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Opens any range of an object as one stream, whether its bytes are one segment or ten thousand parts.</summary>
-/// <param name="keys">Opens bytes for checks too; null where there are no keys.</param>
+/// <summary>Opens a byte range of a single-part or multipart object as one stream.</summary>
+/// <param name="keys">Supplies decryption keys for integrity checks, or null if keys are unavailable.</param>
 internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage storage, ObjectKeys? keys = null)
 {
     private const int PartsPerPage = 100;
 
-    /// <summary>Opens verified bytes of an object whose inline ones may have come with its record.</summary>
-    /// <param name="dataKey">The key of the object's bytes; null when they are plain.</param>
+    /// <summary>Opens a verified range, reusing any inline data that was loaded with the record.</summary>
+    /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
     public ValueTask<Stream> OpenAsync(ObjectWithBody found, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
     {
         if (found is { InlineBody: { } row, Object.Segments: [{ Kind: SegmentKind.Inline } segment] } && length > 0)
@@ -23,8 +23,8 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return OpenAsync(found.Object, offset, length, dataKey, cancellationToken);
     }
 
-    /// <summary>Opens verified bytes. The caller disposes; a reader registration must outlive the stream.</summary>
-    /// <param name="dataKey">The key of the object's bytes; null when they are plain.</param>
+    /// <summary>Opens a verified range. The caller must dispose the stream and hold a reader registration until then.</summary>
+    /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
     public async ValueTask<Stream> OpenAsync(ObjectRecord record, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
     {
         if (length == 0)
@@ -40,7 +40,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return new SegmentedStream(this, SegmentsAsync(record, offset, length, cancellationToken), dataKey);
     }
 
-    /// <summary>The pieces of segments that make up a range of an object, in order.</summary>
+    /// <summary>Enumerates, in order, the segment slices that cover a range.</summary>
     public async IAsyncEnumerable<SegmentSlice> SegmentsAsync(
         ObjectRecord record, long offset, long length, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -84,21 +84,21 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         }
     }
 
-    /// <summary>Opens a piece of one segment.</summary>
-    /// <param name="dataKey">The key of the object's bytes; null when they are plain.</param>
-    /// <exception cref="BlobCorruptException">The bytes that a row names are absent or damaged.</exception>
+    /// <summary>Opens a range within a segment.</summary>
+    /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
+    /// <exception cref="BlobCorruptException">The segment's data is missing or corrupt.</exception>
     public async ValueTask<Stream> OpenSegmentAsync(Segment segment, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
         => segment.Kind == SegmentKind.Inline ? Open(segment, await FindRowAsync(segment, cancellationToken), offset, length, dataKey)
             : dataKey is not null || !segment.KeySalt.IsEmpty ? await OpenSealedAsync(segment, offset, length, dataKey, cancellationToken)
             : await storage.OpenAsync(BlobWriter.ToBlob(segment), offset, length, cancellationToken) ?? throw Absent(segment);
 
-    /// <summary>The data key of a record, for a check; null when the bytes are plain, or the key is a customer's or not at hand.</summary>
-    /// <exception cref="InvalidDataException">The record says what cannot be.</exception>
+    /// <summary>Returns the data key for an integrity check, or null if the object is unencrypted, uses SSE-C or has an unavailable key.</summary>
+    /// <exception cref="InvalidDataException">The encryption record is corrupt.</exception>
     public ValueTask<DataKey?> FindOwnKeyAsync(EncryptionRecord? encryption, CancellationToken cancellationToken)
         => keys is null || encryption is null ? ValueTask.FromResult<DataKey?>(null) : keys.FindOwnAsync(encryption, cancellationToken);
 
-    /// <summary>Opens stored bytes of a segment as they lie there, verified by their checksums alone: for whoever has no key.</summary>
-    /// <exception cref="BlobCorruptException">The bytes that a row names are absent or damaged.</exception>
+    /// <summary>Opens a segment without decrypting it. Only storage checksums are verified.</summary>
+    /// <exception cref="BlobCorruptException">The segment's data is missing or corrupt.</exception>
     public async ValueTask<Stream> OpenStoredAsync(Segment segment, long offset, long length, CancellationToken cancellationToken)
     {
         var blob = BlobWriter.ToBlob(segment);
@@ -114,7 +114,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         var stored = await storage.OpenAsync(blob, storedOffset, storedLength, cancellationToken) ?? throw Absent(segment);
         try
         {
-#pragma warning disable CA2000 // The stream takes both over.
+#pragma warning disable CA2000 // The stream takes ownership of the source and cipher.
             return OpeningStream.Open(stored, CipherOf(segment, dataKey), blob.Id, segment.Length, offset, length);
 #pragma warning restore CA2000
         }
@@ -126,7 +126,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     }
 
     private static SegmentCipher CipherOf(Segment segment, DataKey? dataKey)
-        => (dataKey ?? throw new InvalidOperationException("Encrypted bytes are opened without a key."))
+        => (dataKey ?? throw new InvalidOperationException("A data key is required to read an encrypted segment."))
             .OpenSegment(new BlobId(segment.BlobId), segment.KeySalt.Span);
 
     private async ValueTask<ReadOnlyMemory<byte>> FindRowAsync(Segment segment, CancellationToken cancellationToken)
@@ -150,12 +150,12 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         var plain = new byte[segment.Length];
         return cipher.TryOpen(0, isLast: true, sealedBytes.Span, plain)
             ? plain
-            : throw new BlobCorruptException(new BlobId(segment.BlobId), "its row fails its authentication");
+            : throw new BlobCorruptException(new BlobId(segment.BlobId), "inline data failed authentication");
     }
 
     private static MemoryStream ToStream(ReadOnlyMemory<byte> bytes) => new(bytes.ToArray(), writable: false);
 
-    private static BlobCorruptException Absent(Segment segment) => new(new BlobId(segment.BlobId), "it is absent", isAbsent: true);
+    private static BlobCorruptException Absent(Segment segment) => new(new BlobId(segment.BlobId), "data is missing", isAbsent: true);
 
     private static SegmentSlice? Slice(Segment segment, long position, long offset, long end)
     {
@@ -164,7 +164,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return from < to ? new SegmentSlice(segment, from - position, to - from) : null;
     }
 
-    /// <summary>The listed parts of a chunk; null with a size for those before the range, whose rows need not be read.</summary>
+    /// <summary>Enumerates the parts in a manifest chunk. Parts before the range yield only a size, which avoids loading their records.</summary>
     private async IAsyncEnumerable<(PartRecord? Part, long Size)> PartsAsync(
         ManifestChunk chunk, long offset, long end, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -186,7 +186,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
                 if (!page.TryGetValue(number, out var part))
                 {
                     page = (await metadata.ListPartsAsync(chunk.UploadId, number - 1, PartsPerPage, cancellationToken)).ToDictionary(row => row.PartNumber);
-                    part = page.GetValueOrDefault(number) ?? throw new InvalidDataException($"Part {number} of upload {chunk.UploadId} has no row.");
+                    part = page.GetValueOrDefault(number) ?? throw new InvalidDataException($"Metadata for part {number} of upload {chunk.UploadId} is missing.");
                 }
 
                 yield return (part, size);

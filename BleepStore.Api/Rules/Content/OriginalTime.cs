@@ -4,12 +4,12 @@ using BleepStore.Api.Requests;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>The time that an object had where it was copied from. Only the store's root may give one: it is what <c>bleepstore import</c> sends.</summary>
+/// <summary>Lets <c>bleepstore import</c> preserve modification times. Only the store's root user can use this header.</summary>
 internal static class OriginalTime
 {
     public const string Header = "x-bleepstore-original-time";
 
-    /// <summary>The time of a write: the one that was sent where that counts, else now.</summary>
+    /// <summary>Returns the header's timestamp if it is in the past and the caller is root; otherwise, the current time.</summary>
     public static DateTimeOffset Of(S3Request request, TimeProvider time)
     {
         var now = time.GetUtcNow();

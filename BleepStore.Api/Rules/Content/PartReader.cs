@@ -4,22 +4,22 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Looks up what is known of single parts of a multipart object: where their bytes are, and their records.</summary>
+/// <summary>Reads the part records of a completed multipart object.</summary>
 internal sealed class PartReader(IMetadataStore metadata)
 {
     private const int PartsPerPage = 1000;
 
-    /// <summary>Up to <paramref name="limit"/> parts that the object consists of, behind a part number.</summary>
+    /// <summary>Lists the object's parts in part number order.</summary>
     /// <param name="uploadId">The completed upload.</param>
-    /// <param name="after">Part number before the first.</param>
-    /// <param name="limit">Parts at most.</param>
+    /// <param name="after">The part number to start after.</param>
+    /// <param name="limit">The maximum number of parts.</param>
     public async ValueTask<ImmutableArray<PartRecord>> ListAsync(string uploadId, int after, int limit, CancellationToken cancellationToken)
     {
         var listed = await ListNumbersAsync(uploadId, after, limit, cancellationToken);
         var parts = ImmutableArray.CreateBuilder<PartRecord>(listed.Count);
         for (var position = after; parts.Count < listed.Count;)
         {
-            // Among them may still be parts that were uploaded and not listed at completion.
+            // The page may include uploaded parts that were omitted from CompleteMultipartUpload.
             var page = await metadata.ListPartsAsync(uploadId, position, PartsPerPage, cancellationToken);
             if (page.IsEmpty)
             {
@@ -33,7 +33,7 @@ internal sealed class PartReader(IMetadataStore metadata)
         return parts.ToImmutable();
     }
 
-    /// <summary>The record of one part; null when the upload has none of that number.</summary>
+    /// <summary>Returns a part's record, or null if the part does not exist.</summary>
     public async ValueTask<PartRecord?> FindAsync(string uploadId, int number, CancellationToken cancellationToken)
         => await metadata.ListPartsAsync(uploadId, number - 1, limit: 1, cancellationToken) is [var part] && part.PartNumber == number ? part : null;
 

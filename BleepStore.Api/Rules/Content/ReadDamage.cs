@@ -3,16 +3,14 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>
-/// Makes damage that a request came upon known: a metric, and a line that names object and blob. Called once where such an exception ends.
-/// </summary>
+/// <summary>Logs and counts corruption detected by requests. Call it once, at the point where the exception is handled.</summary>
 internal sealed partial class ReadDamage(DamageCounts counts, ILogger<ReadDamage> logger)
 {
     private const int MaxLoggedKey = 1024;
 
-    /// <summary>Counts and logs where <paramref name="exception"/> tells of damage.</summary>
+    /// <summary>Reports <paramref name="exception"/> if it indicates corruption.</summary>
     /// <param name="bucket">Bucket of the object that was read.</param>
-    /// <param name="key">Its key.</param>
+    /// <param name="key">The object key.</param>
     public void Note(Exception exception, string requestId, string? bucket, string? key)
     {
         if (exception is BlobCorruptException damage)
@@ -24,7 +22,7 @@ internal sealed partial class ReadDamage(DamageCounts counts, ILogger<ReadDamage
 
     private static partial class Log
     {
-        [LoggerMessage(1012, LogLevel.Error, "Request {RequestId}: the bytes of {Bucket}/{Key} are damaged: blob {Blob}: {Detail}")]
+        [LoggerMessage(1012, LogLevel.Error, "Request {RequestId}: corrupt data in {Bucket}/{Key}, blob {Blob}: {Detail}")]
         public static partial void Damaged(ILogger logger, string requestId, string? bucket, string key, BlobId blob, string detail);
     }
 }

@@ -3,7 +3,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Reads slices of segments one after another, each opened when it is reached.</summary>
+/// <summary>Concatenates segment slices, opening each one on demand.</summary>
 internal sealed class SegmentedStream(ObjectReader reader, IAsyncEnumerable<SegmentSlice> slices, DataKey? dataKey) : ForwardStream
 {
     private readonly IAsyncEnumerator<SegmentSlice> _slices = slices.GetAsyncEnumerator();

@@ -8,29 +8,27 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>When a client hears that its object is stored: <c>queue.consistency</c>.</summary>
+/// <summary>Determines when a write is acknowledged (<c>queue.consistency</c>).</summary>
 internal enum WriteMode
 {
-    /// <summary>When it is; its event follows.</summary>
+    /// <summary>Commit directly, then respond. Events are published afterward.</summary>
     WriteThrough,
 
-    /// <summary>When it is, after it was accepted as a task.</summary>
+    /// <summary>Enqueue the write and respond after it commits.</summary>
     Sync,
 
-    /// <summary>When it was accepted as a task.</summary>
+    /// <summary>Respond as soon as the write is enqueued.</summary>
     Async,
 }
 
-/// <summary>How the queue works.</summary>
-/// <param name="Mode">When clients are answered.</param>
+/// <summary>Write queue settings.</summary>
+/// <param name="Mode">When writes are acknowledged.</param>
 internal sealed record WriteQueueSettings(WriteMode Mode);
 
-/// <summary>
-/// Commits objects whose bytes are durable: at once, or as tasks of the store, which outlive the process and are carried out in the order they were accepted in.
-/// </summary>
+/// <summary>Commits objects whose data is already durable, either directly or through a persistent first-in, first-out queue that survives restarts.</summary>
 internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataStore metadata, BlobWriter blobs, EventIntents events, TimeProvider time, ILogger<WriteQueue> logger) : BackgroundService
 {
-    /// <summary>Answers carry the id of a task here.</summary>
+    /// <summary>The response header that contains the task ID.</summary>
     public const string Header = "x-bleepstore-task-id";
 
     private const int IdLength = 16;
@@ -40,11 +38,10 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
     private readonly Channel<Accepted> _accepted = Channel.CreateBounded<Accepted>(MostAccepted);
     private readonly ConcurrentDictionary<Task, bool> _open = new();
 
-    /// <summary>Stores an object. With the id of its task where the client is to hear of it before it is done.</summary>
-    /// <param name="write">The command, without which nobody knows the bytes.</param>
-    /// <param name="content">The bytes.</param>
-    /// <param name="mayFollow">True where the client can be told that it was accepted.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Commits or enqueues an object. Returns a task ID if the write will complete asynchronously.</summary>
+    /// <param name="write">The command that references the data.</param>
+    /// <param name="content">The object data.</param>
+    /// <param name="mayFollow">Whether the operation can respond with 202 Accepted.</param>
     public async ValueTask<(WriteOutcome Outcome, string? TaskId)> CommitAsync(PutObject write, WrittenContent content, bool mayFollow, CancellationToken cancellationToken)
     {
         if (settings.Mode == WriteMode.WriteThrough)
@@ -64,7 +61,7 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         }
         catch (IOException)
         {
-            // If it was accepted all the same, it is carried out now, and not after others that come later.
+            // The enqueue may have succeeded. Schedule the write now so that it cannot be applied after later writes.
             await TakeAsync(accepted);
             throw;
         }
@@ -77,7 +74,7 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
             : (await accepted.Ended.Task.WaitAsync(cancellationToken), null);
     }
 
-    /// <summary>Waits for all that was accepted before: what comes after it may be about the same objects.</summary>
+    /// <summary>Waits for all previously queued writes, because the next request may depend on them.</summary>
     public async ValueTask SettleAsync(CancellationToken cancellationToken)
     {
         if (settings.Mode != WriteMode.WriteThrough && !_open.IsEmpty)
@@ -86,7 +83,7 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         }
     }
 
-    /// <summary>How a task ended; null for one that nobody knows, or knows any more.</summary>
+    /// <summary>Returns a task's outcome, or null if the task is unknown or has expired.</summary>
     public async ValueTask<WriteOutcome?> FindAsync(string taskId, CancellationToken cancellationToken)
     {
         var id = new byte[IdLength];
@@ -95,19 +92,19 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
             : null;
     }
 
-    /// <summary>Before the first request is served: what is asked for then comes after what was accepted before.</summary>
+    /// <summary>Drains the queue before requests are served, preserving write order across restarts.</summary>
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
         await RunLeftAsync(metadata, time, cancellationToken);
         await base.StartAsync(cancellationToken);
     }
 
-    /// <summary>Carries out what other processes accepted and did not live to do. Bytes of those that are refused are left to the sweep.</summary>
+    /// <summary>Applies writes left in the queue by other processes. The orphan sweep handles the data of rejected writes.</summary>
     public static async ValueTask RunLeftAsync(IMetadataStore metadata, TimeProvider time, CancellationToken cancellationToken)
     {
         while ((await metadata.ExecuteAsync(new RunWrites { Time = time.GetUtcNow() }, cancellationToken)).Length > 0)
         {
-            // Until none waits.
+            // Repeat until the queue is empty.
         }
     }
 
@@ -134,7 +131,7 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         return _accepted.Writer.WriteAsync(accepted, CancellationToken.None);
     }
 
-    /// <summary>Repeats until the store did it: what was accepted has a place, and a second time changes nothing.</summary>
+    /// <summary>Applies a batch, retrying until it succeeds. Retries are safe because queued writes are ordered and idempotent.</summary>
     private async Task RunAsync(List<Accepted> batch, CancellationToken cancellationToken)
     {
         ImmutableArray<ReadOnlyMemory<byte>> ids = [.. batch.Select(accepted => (ReadOnlyMemory<byte>)accepted.Id)];
@@ -180,7 +177,7 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
 
     private static partial class Log
     {
-        [LoggerMessage(1261, LogLevel.Warning, "{Count} accepted writes have to wait: {Reason}")]
+        [LoggerMessage(1261, LogLevel.Warning, "Failed to apply {Count} queued writes; retrying: {Reason}")]
         public static partial void TriedAgain(ILogger logger, int count, string reason);
     }
 }

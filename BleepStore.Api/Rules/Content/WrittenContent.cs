@@ -3,11 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Bytes that wait for the command that names them: durable as blobs already, or about to travel in the command itself.</summary>
-/// <param name="Segments">What the command names; none for no bytes.</param>
-/// <param name="InlineBody">The sealed bytes of the inline segment (see <see cref="Rules.Content.InlineBody"/>); empty where all are blobs.</param>
+/// <summary>Object data awaiting its metadata commit, held either in durable blobs or in an inline buffer.</summary>
+/// <param name="Segments">The segments to commit. An empty object has none.</param>
+/// <param name="InlineBody">The inline segment's data (see <see cref="Rules.Content.InlineBody"/>), or empty if there is none.</param>
 internal readonly record struct WrittenContent(ImmutableArray<Segment> Segments, ReadOnlyMemory<byte> InlineBody)
 {
-    /// <summary>No bytes at all.</summary>
     public static readonly WrittenContent Empty = new([], default);
 }

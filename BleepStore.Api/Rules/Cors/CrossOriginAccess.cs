@@ -6,13 +6,11 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Rules.Cors;
 
-/// <summary>Origins that may use everything where a bucket says nothing, for stores whose clients are used to a permissive server.</summary>
-/// <param name="Origins">With at most one wildcard each; none by default.</param>
+/// <summary>The origins allowed for buckets that have no CORS configuration.</summary>
+/// <param name="Origins">Origin patterns with at most one wildcard each. Empty by default.</param>
 internal sealed record DefaultOrigins(ImmutableArray<string> Origins);
 
-/// <summary>
-/// Decides which pages may use a bucket, by its rules or the defaults. It is about browsers alone: whoever sends the request still needs the right to.
-/// </summary>
+/// <summary>Evaluates a bucket's CORS rules or the server defaults. CORS only affects browsers and does not replace authorization.</summary>
 internal sealed class CrossOriginAccess(IMetadataStore metadata, DefaultOrigins defaults)
 {
     private static readonly ImmutableArray<string> Methods = ["GET", "PUT", "POST", "DELETE", "HEAD"];
@@ -29,15 +27,15 @@ internal sealed class CrossOriginAccess(IMetadataStore metadata, DefaultOrigins 
         ],
     };
 
-    /// <summary>What the answer to a request tells a browser; null when no page asks, or the bucket has no rules at all.</summary>
+    /// <summary>Returns the CORS result, or null if the request has no Origin header or there are no rules.</summary>
     public async ValueTask<CrossOriginAnswer?> FindAsync(IncomingRequest request, CancellationToken cancellationToken)
         => CrossOriginRequest.Of(request) is { } asked
             && await FindRulesAsync(request.Bucket, cancellationToken) is { IsDefaultOrEmpty: false } rules
             ? new CrossOriginAnswer(asked, rules.FirstOrDefault(asked.IsAllowedBy))
             : null;
 
-    /// <summary>Answers a preflight; nobody has to be known for it.</summary>
-    /// <returns>The refusal, or what the browser is told.</returns>
+    /// <summary>Handles a preflight request, which requires no authentication.</summary>
+    /// <returns>An error or the CORS result.</returns>
     public async ValueTask<(S3Error? Refusal, CrossOriginAnswer? Answer)> PreflightAsync(IncomingRequest request, CancellationToken cancellationToken)
     {
         if (CrossOriginRequest.Of(request) is not { } asked)
@@ -45,7 +43,7 @@ internal sealed class CrossOriginAccess(IMetadataStore metadata, DefaultOrigins 
             return (S3Errors.BadRequest.Because("Insufficient information. Origin request header needed."), null);
         }
 
-        // Asked for a method that there is not, S3 looks at no bucket; of those that no rule can allow it looks at it first.
+        // S3 rejects unknown methods before looking up the bucket, but rejects PATCH and OPTIONS afterward.
         var method = request.Header(CrossOriginRequest.MethodHeader) is { Length: > 0 } sent ? sent : null;
         if (method is not (null or "PATCH" or "OPTIONS") && !Methods.Contains(method))
         {
@@ -79,7 +77,7 @@ internal sealed class CrossOriginAccess(IMetadataStore metadata, DefaultOrigins 
             .With("Method", method ?? "OPTIONS")
             .With("ResourceType", resource.ToString().ToUpperInvariant());
 
-    /// <summary>The rules of a bucket, the defaults where it has none; null when there is no such bucket.</summary>
+    /// <summary>Returns the bucket's rules or the defaults. Returns null if the bucket is missing and there are no defaults.</summary>
     private async ValueTask<ImmutableArray<CorsRule>?> FindRulesAsync(string? name, CancellationToken cancellationToken)
     {
         ImmutableArray<CorsRule> byDefault = _default is null ? [] : [_default];

@@ -3,14 +3,14 @@ using BleepStore.Api.Rules.Configurations;
 
 namespace BleepStore.Api.Rules.Cors;
 
-/// <summary>What a browser is told about who may see an answer.</summary>
-/// <param name="Request">What it asked.</param>
-/// <param name="Rule">The rule that allows it; null when none does.</param>
+/// <summary>The result of evaluating CORS rules for a request.</summary>
+/// <param name="Request">The cross-origin request.</param>
+/// <param name="Rule">The matching rule, or null.</param>
 internal sealed record CrossOriginAnswer(CrossOriginRequest Request, CorsRule? Rule)
 {
     private const string Vary = "Origin, Access-Control-Request-Headers, Access-Control-Request-Method";
 
-    /// <summary>Adds the headers; none where no rule allows the page.</summary>
+    /// <summary>Adds CORS response headers if a rule matched.</summary>
     public void Write(IHeaderDictionary headers)
     {
         if (Rule is null)
@@ -20,7 +20,7 @@ internal sealed record CrossOriginAnswer(CrossOriginRequest Request, CorsRule? R
 
         headers.Vary = Vary;
 
-        // A page may send credentials only where it is named; "anybody" is answered as such.
+        // Browsers do not allow credentials with the "*" origin.
         var isAnybody = Rule.AllowedOrigins.Contains("*");
         headers.AccessControlAllowOrigin = isAnybody ? "*" : Request.Origin;
         headers.AccessControlAllowMethods = string.Join(", ", Rule.AllowedMethods);

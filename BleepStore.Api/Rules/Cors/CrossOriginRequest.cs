@@ -5,16 +5,16 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Rules.Cors;
 
-/// <summary>What a browser tells of a request that a page of another origin makes.</summary>
+/// <summary>The CORS properties of a request.</summary>
 /// <param name="Origin">The page's origin.</param>
-/// <param name="Method">Method of the request, or of the one that a preflight asks about.</param>
-/// <param name="Headers">Headers that a preflight asks about; empty for the request itself.</param>
+/// <param name="Method">The request method, or Access-Control-Request-Method for a preflight.</param>
+/// <param name="Headers">The names in Access-Control-Request-Headers, if any.</param>
 internal sealed record CrossOriginRequest(string Origin, string Method, ImmutableArray<string> Headers)
 {
     public const string MethodHeader = "Access-Control-Request-Method";
     public const string HeadersHeader = "Access-Control-Request-Headers";
 
-    /// <summary>Null for a request that names no origin.</summary>
+    /// <summary>Parses the CORS headers, or returns null if there is no Origin header.</summary>
     public static CrossOriginRequest? Of(IncomingRequest request)
         => request.Header("Origin") is { Length: > 0 } origin
             ? new CrossOriginRequest(
@@ -23,10 +23,9 @@ internal sealed record CrossOriginRequest(string Origin, string Method, Immutabl
                 [.. (request.Header(HeadersHeader) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)])
             : null;
 
-    /// <summary>One of the headers that can be the name of none; null when all can.</summary>
+    /// <summary>The first invalid header name, or null if all are valid.</summary>
     public string? InvalidHeader => Headers.FirstOrDefault(header => !CorsRule.IsHeaderName(header));
 
-    /// <summary>True when a rule allows it.</summary>
     public bool IsAllowedBy(CorsRule rule)
         => rule.AllowedMethods.Contains(Method)
             && rule.AllowedOrigins.Any(pattern => Fits(Origin, pattern, StringComparison.Ordinal))

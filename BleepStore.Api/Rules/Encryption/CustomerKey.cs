@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Rules.Encryption;
 
-/// <summary>A key that came with a request and goes with it: never stored, never logged.</summary>
+/// <summary>An SSE-C key, held only for the duration of a request. It is never stored or logged.</summary>
 /// <param name="key">32 bytes.</param>
-/// <param name="md5">Base64 of its MD5, which answers repeat.</param>
+/// <param name="md5">The Base64-encoded MD5 of the key, which is echoed in responses.</param>
 internal sealed class CustomerKey(byte[] key, string md5)
 {
     public const int SizeBytes = 32;

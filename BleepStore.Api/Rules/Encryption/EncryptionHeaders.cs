@@ -9,7 +9,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Reads the headers of server-side encryption (or the fields of a form that are called the same), and refuses them in the order and words of S3:
+/// Parses server-side encryption headers and form fields, matching S3's validation order and error messages. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/serv-side-encryption.html
 /// </summary>
 internal static class EncryptionHeaders
@@ -31,19 +31,19 @@ internal static class EncryptionHeaders
 
     private const string Requests = "Requests specifying Server Side Encryption with Customer provided keys must ";
 
-    /// <summary>Headers that bring a customer's key, for the API document.</summary>
+    /// <summary>SSE-C headers, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> OfCustomerKey = [CustomerAlgorithm, CustomerKeyValue, CustomerKeyMd5];
 
-    /// <summary>Headers that bring the key of a copy's source, for the API document.</summary>
+    /// <summary>SSE-C headers for a copy source, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> OfSource = [SourceCustomerAlgorithm, SourceCustomerKey, SourceCustomerKeyMd5];
 
-    /// <summary>All headers by which a write says how its bytes are to be encrypted, for the API document.</summary>
+    /// <summary>All encryption headers for writes, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> OfWrite = [Algorithm, KmsKeyId, Context, BucketKeyEnabled, .. OfCustomerKey];
 
-    /// <summary>What a write asks for; null when it says nothing.</summary>
+    /// <summary>Parses the encryption requested for a write, or returns null if none is specified.</summary>
     /// <param name="field">Value of a header or form field by its name; null when absent.</param>
-    /// <param name="isSecure">True where a customer's key may be sent.</param>
-    /// <exception cref="S3Exception">They contradict each other, or name what there is not.</exception>
+    /// <param name="isSecure">Whether SSE-C keys are allowed on this connection.</param>
+    /// <exception cref="S3Exception">The values are conflicting or unsupported.</exception>
     public static EncryptionRequest? Read(Func<string, string?> field, bool isSecure)
     {
         var algorithm = field(Algorithm);
@@ -79,26 +79,26 @@ internal static class EncryptionHeaders
             };
     }
 
-    /// <summary>The customer's key of a request; null when it has none.</summary>
+    /// <summary>Parses the SSE-C key, or returns null if there is none.</summary>
     /// <param name="field">Value of a header or form field by its name; null when absent.</param>
-    /// <param name="isSecure">True where a customer's key may be sent.</param>
+    /// <param name="isSecure">Whether SSE-C keys are allowed on this connection.</param>
     /// <exception cref="S3Exception">One of the three headers is missing or wrong, or the connection is not encrypted.</exception>
     public static CustomerKey? ReadCustomerKey(Func<string, string?> field, bool isSecure)
         => Parse(field(CustomerAlgorithm), field(CustomerKeyValue), field(CustomerKeyMd5), isSecure);
 
-    /// <summary>The customer's key of a read; null when it has none. One without its digest opens nothing.</summary>
-    /// <exception cref="S3Exception">As for <see cref="ReadCustomerKey"/>, and AccessDenied.</exception>
+    /// <summary>Parses the SSE-C key for a read, or returns null if there is none.</summary>
+    /// <exception cref="S3Exception">AccessDenied if the key's MD5 is missing, or an error from <see cref="ReadCustomerKey"/>.</exception>
     public static CustomerKey? ReadKeyOfRead(Func<string, string?> field, bool isSecure)
         => isSecure && field(CustomerAlgorithm) == SseS3 && field(CustomerKeyValue) is not null && field(CustomerKeyMd5) is null
             ? throw new S3Exception(S3Errors.AccessDenied.Because(Requests + "provide the client calculated MD5 of the secret key."))
             : ReadCustomerKey(field, isSecure);
 
-    /// <summary>The key of a copy's source; null when the request has none.</summary>
+    /// <summary>Parses the SSE-C key for a copy source, or returns null if there is none.</summary>
     /// <exception cref="S3Exception">As for <see cref="ReadCustomerKey"/>.</exception>
     public static CustomerKey? ReadSourceKey(Func<string, string?> field, bool isSecure)
         => Parse(field(SourceCustomerAlgorithm), field(SourceCustomerKey), field(SourceCustomerKeyMd5), isSecure);
 
-    /// <summary>Refuses headers that only a write of an object may have: the encryption of what is there cannot be chosen.</summary>
+    /// <summary>Rejects encryption headers that are valid only when creating an object.</summary>
     /// <param name="mayRepeat">Encryption settings that the headers may repeat, as mc does when it completes an upload.</param>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
     public static void RefuseOnOthers(Func<string, string?> field, EncryptionRecord? mayRepeat = null)
@@ -187,7 +187,7 @@ internal static class EncryptionHeaders
 
         try
         {
-            // A pair twice would be another context for another reader.
+            // Reject duplicate keys, which different JSON parsers could interpret differently.
             var isMap = FromBase64(context) is { } json
                 && JsonSerializer.Deserialize(json, EncryptionContextJson.Default.DictionaryStringString) is { } map && !map.ContainsValue(null);
             return isMap ? context : throw InvalidContext(context);
@@ -201,7 +201,7 @@ internal static class EncryptionHeaders
     private static S3Exception InvalidContext(string context) => Refused(
         $"The header '{Context}' shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map", Context, context);
 
-    // White space, which the decoder passes over, could not stand in an answer's header.
+    // The decoder ignores whitespace, but the value must be safe to echo in a response header.
     private static byte[]? FromBase64(string text)
     {
         if (text.AsSpan().ContainsAny(" \t\r\n"))
@@ -213,12 +213,12 @@ internal static class EncryptionHeaders
         return Convert.TryFromBase64String(text, bytes, out var length) ? bytes[..length] : null;
     }
 
-    // Never with the value that was sent where that may be a key.
+    // Never pass a value that may contain a key.
     private static S3Exception Refused(string message, string name = Algorithm, string? value = null)
         => new(value is null ? S3Errors.Argument(name, message) : S3Errors.Argument(name, value, message));
 }
 
-/// <summary>How an encryption context is read.</summary>
+/// <summary>Source-generated JSON metadata for SSE-KMS encryption contexts.</summary>
 [JsonSourceGenerationOptions(AllowDuplicateProperties = false)]
 [JsonSerializable(typeof(Dictionary<string, string?>))]
 internal sealed partial class EncryptionContextJson : JsonSerializerContext;

@@ -6,31 +6,30 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Decides for each operation how bytes are encrypted and by which key they are opened: from the headers, the bucket's default and the records.
-/// Where nothing is said of encryption nothing is done and nothing is awaited.
+/// Selects the encryption mode and key from request headers, bucket defaults and stored records. Completes synchronously when no encryption applies.
 /// </summary>
 internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settings)
 {
     private static readonly EncryptionRequest ByStoreKey = new(EncryptionMode.SseS3);
 
-    /// <summary>How a new object or upload is to be encrypted, by headers or by the fields of a form; null for not at all.</summary>
-    /// <exception cref="S3Exception">The request asks for what cannot be.</exception>
+    /// <summary>Selects the encryption for a new object or upload. Returns null for plaintext.</summary>
+    /// <exception cref="S3Exception">The encryption parameters are invalid.</exception>
     public ValueTask<ObjectEncryption?> ForWriteAsync(S3Request request, CancellationToken cancellationToken)
         => Wanted(request) is { } wanted ? CreateAsync(wanted, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
-    /// How a copy is to be encrypted. As on AWS its source has no say in it, but for one thing: what was encrypted is not laid down in plain because
-    /// nobody said anything.
+    /// Selects the encryption for a copy. As in AWS, the source's settings are not inherited. If nothing is specified, a copy of an encrypted source
+    /// falls back to SSE-S3 instead of plaintext.
     /// </summary>
-    /// <exception cref="S3Exception">The request asks for what cannot be.</exception>
+    /// <exception cref="S3Exception">The encryption parameters are invalid.</exception>
     public ValueTask<ObjectEncryption?> ForCopyAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
         => (Wanted(request) ?? (source.Encryption is null ? null : ByStoreKey)) is { } wanted
             ? CreateAsync(wanted, cancellationToken)
             : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
-    /// True when a copy onto its source may change how it is encrypted: the request or the bucket says anything of that, or the source has more than what it
-    /// gets where nobody does. That the outcome is the same does not matter.
+    /// Checks whether a self-copy counts as an encryption change, even if the result is identical. It does if the request or bucket specifies
+    /// encryption, or if the source uses SSE-KMS or SSE-C.
     /// </summary>
     public static bool MayDiffer(S3Request request, ObjectRecord source)
         => request.Header(EncryptionHeaders.Algorithm) is not null
@@ -38,21 +37,21 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             || source.Encryption is { Mode: not EncryptionMode.SseS3 }
             || EncryptionConfiguration.Document.Find(request.Bucket) is not null;
 
-    /// <summary>How an object that is read is encrypted; null when it is plain.</summary>
-    /// <exception cref="S3Exception">It needs a key that the request has not, or the request has one that it does not need.</exception>
+    /// <summary>Resolves the key for reading an object. Returns null if the object is unencrypted.</summary>
+    /// <exception cref="S3Exception">The SSE-C key is missing, incorrect or not applicable.</exception>
     public ValueTask<ObjectEncryption?> ForReadAsync(S3Request request, ObjectRecord record, CancellationToken cancellationToken)
     {
         EncryptionHeaders.RefuseOnOthers(request.Header);
         return OpenAsync(record.Encryption, EncryptionHeaders.ReadKeyOfRead(request.Header, IsSecure(request)), cancellationToken);
     }
 
-    /// <summary>The key of a copy's source; null when it is plain.</summary>
-    /// <exception cref="S3Exception">It needs a key that the request has not, or the request has one that it does not need.</exception>
+    /// <summary>Resolves the key for a copy source. Returns null if the source is unencrypted.</summary>
+    /// <exception cref="S3Exception">The SSE-C key is missing, incorrect or not applicable.</exception>
     public ValueTask<ObjectEncryption?> ForSourceAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
         => OpenAsync(source.Encryption, EncryptionHeaders.ReadSourceKey(request.Header, IsSecure(request)), cancellationToken);
 
-    /// <summary>How a part is to be encrypted, which is as its upload says; null for not at all.</summary>
-    /// <exception cref="S3Exception">The request does not bring the key of the upload.</exception>
+    /// <summary>Resolves the encryption that a part inherits from its upload. Returns null for plaintext.</summary>
+    /// <exception cref="S3Exception">The request's SSE-C key does not match the upload.</exception>
     public ValueTask<ObjectEncryption?> ForPartAsync(S3Request request, UploadRecord upload, CancellationToken cancellationToken)
     {
         EncryptionHeaders.RefuseOnOthers(request.Header);
@@ -63,8 +62,8 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             : OpenUploadAsync(upload.Encryption, customerKey, cancellationToken);
     }
 
-    /// <summary>Checks the key of a request that completes an upload: a customer's is needed where the upload names a checksum algorithm, as on AWS.</summary>
-    /// <exception cref="S3Exception">It brings one that is not the upload's, or not the one that is needed.</exception>
+    /// <summary>Validates the SSE-C key for CompleteMultipartUpload. As in AWS, it is required only if the upload specifies a checksum algorithm.</summary>
+    /// <exception cref="S3Exception">The key is incorrect, or is required but missing.</exception>
     public async ValueTask CheckCompletionAsync(S3Request request, UploadRecord upload, CancellationToken cancellationToken)
     {
         EncryptionHeaders.RefuseOnOthers(request.Header, mayRepeat: upload.Encryption);
@@ -80,7 +79,7 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
 
     private bool IsSecure(S3Request request) => request.Incoming.IsTls || settings.AllowsCustomerKeysOverHttp;
 
-    /// <summary>How what the server itself puts into a bucket is encrypted: as the bucket says; null for not at all.</summary>
+    /// <summary>Applies the bucket's default encryption to a server-generated object. Returns null for plaintext.</summary>
     public ValueTask<ObjectEncryption?> ForBucketAsync(BucketRecord bucket, CancellationToken cancellationToken)
         => ByBucket(bucket) is { } wanted ? CreateAsync(wanted, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
@@ -100,7 +99,7 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
         };
     }
 
-    // What was written under such a key before stays readable.
+    // Only writes are blocked. Existing SSE-C objects remain readable.
     private static void RefuseBlocked(S3Request request, CustomerKey? customerKey)
     {
         if (customerKey is not null && EncryptionConfiguration.Document.Find(request.Bucket) is { BlocksCustomerKeys: true })
@@ -145,17 +144,17 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             : throw new S3Exception(wrongKey);
 }
 
-/// <summary>The headers by which answers say how bytes are encrypted.</summary>
+/// <summary>Adds server-side encryption headers to responses.</summary>
 internal static class EncryptionAnswer
 {
-    /// <summary>Adds what every answer about encrypted bytes says.</summary>
+    /// <summary>Adds the encryption headers, including those for SSE-C.</summary>
     public static S3Response WithEncryption(this S3Response response, ObjectEncryption? encryption)
         => encryption is null || response.Error is not null ? response : response
             .WithEncryption(encryption.Record)
             .With(EncryptionHeaders.CustomerAlgorithm, encryption.CustomerKeyMd5 is null ? null : EncryptionHeaders.SseS3)
             .With(EncryptionHeaders.CustomerKeyMd5, encryption.CustomerKeyMd5);
 
-    /// <summary>Adds what is said where no customer's key came with the request.</summary>
+    /// <summary>Adds the SSE-S3 or SSE-KMS headers.</summary>
     public static S3Response WithEncryption(this S3Response response, EncryptionRecord? record) => record?.Mode switch
     {
         EncryptionMode.SseS3 => response.With(EncryptionHeaders.Algorithm, EncryptionHeaders.SseS3),
@@ -166,7 +165,7 @@ internal static class EncryptionAnswer
         _ => response,
     };
 
-    /// <summary>Adds the context too, which only the answer to a write repeats.</summary>
+    /// <summary>Adds the encryption headers and the encryption context, which only write responses include.</summary>
     public static S3Response WithNewEncryption(this S3Response response, ObjectEncryption? encryption)
         => response.WithEncryption(encryption).With(EncryptionHeaders.Context, response.Error is null ? encryption?.Record.Context : null);
 }

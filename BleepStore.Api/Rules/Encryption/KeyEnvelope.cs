@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Wraps a data key by a key of 32 bytes: salt, commitment, encrypted key, tag. Key and commitment are derived together, so that what is wrapped
-/// opens with one key alone, and another one is known before anything is decrypted.
+/// Wraps a data key with a 32-byte key. The layout is salt, commitment, encrypted key and tag. The subkey and commitment are derived together, so
+/// only one key can open the envelope and a wrong key is detected before decryption.
 /// </summary>
 internal static class KeyEnvelope
 {
@@ -17,7 +17,7 @@ internal static class KeyEnvelope
     private const int WrappedBytes = SaltBytes + CommitmentBytes + DataKey.SizeBytes + TagBytes;
 
     /// <summary>Wraps a data key.</summary>
-    /// <param name="purpose">Mode, key id and context: not stored here, and needed again to unwrap.</param>
+    /// <param name="purpose">The mode, key ID and context. This value is not stored in the envelope and is required to unwrap it.</param>
     public static byte[] Wrap(ReadOnlySpan<byte> wrappingKey, ReadOnlySpan<byte> dataKey, ReadOnlySpan<byte> purpose)
     {
         var wrapped = new byte[WrappedBytes];
@@ -26,7 +26,7 @@ internal static class KeyEnvelope
         HKDF.DeriveKey(HashAlgorithmName.SHA256, wrappingKey, derived, wrapped.AsSpan(0, SaltBytes), purpose);
         derived[DataKey.SizeBytes..].CopyTo(wrapped.AsSpan(SaltBytes));
         using var aes = new AesGcm(derived[..DataKey.SizeBytes], TagBytes);
-        // The key is of this envelope alone, so its one nonce may be the same in all.
+        // A fixed nonce is safe because each envelope has a unique subkey.
         aes.Encrypt(
             stackalloc byte[NonceBytes],
             dataKey,
@@ -36,13 +36,13 @@ internal static class KeyEnvelope
         return wrapped;
     }
 
-    /// <summary>The data key; null when another key wrapped it, or for another purpose.</summary>
-    /// <exception cref="InvalidDataException">The right key wrapped it, and it was changed since.</exception>
+    /// <summary>Unwraps a data key, or returns null if the wrapping key or purpose does not match.</summary>
+    /// <exception cref="InvalidDataException">The envelope is corrupt.</exception>
     public static byte[]? TryUnwrap(ReadOnlySpan<byte> wrappingKey, ReadOnlySpan<byte> wrapped, ReadOnlySpan<byte> purpose)
     {
         if (wrapped.Length != WrappedBytes)
         {
-            throw new InvalidDataException("A wrapped data key is damaged: it has not the length of one.");
+            throw new InvalidDataException("The wrapped data key is corrupt: its length is invalid.");
         }
 
         Span<byte> derived = stackalloc byte[DataKey.SizeBytes + CommitmentBytes];
@@ -60,14 +60,14 @@ internal static class KeyEnvelope
         }
         catch (AuthenticationTagMismatchException e)
         {
-            throw new InvalidDataException("A wrapped data key is damaged: it fails its authentication.", e);
+            throw new InvalidDataException("The wrapped data key is corrupt: authentication failed.", e);
         }
 
         CryptographicOperations.ZeroMemory(derived);
         return dataKey;
     }
 
-    /// <summary>What the envelope of a record is bound to.</summary>
+    /// <summary>Builds the HKDF context that binds an envelope to its encryption settings.</summary>
     public static byte[] PurposeOf(EncryptionMode mode, string keyId, string? context)
         => Encoding.UTF8.GetBytes($"bleepstore data key 1\n{(int)mode}\n{keyId}\n{context}");
 }

@@ -2,31 +2,31 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Rules.Encryption;
 
-/// <summary>A named key of <c>encryption.kms.keys</c>.</summary>
+/// <summary>A key configured in <c>encryption.kms.keys</c>.</summary>
 internal sealed class KmsKey(string id, byte[] material)
 {
     public const int SizeBytes = 32;
 
-    /// <summary>As configured: an id, an alias or an ARN.</summary>
+    /// <summary>The configured ID, alias or ARN.</summary>
     public string Id { get; } = id;
 
-    /// <summary>32 bytes. A secret.</summary>
+    /// <summary>The 32-byte secret key.</summary>
     public ReadOnlySpan<byte> Material => material;
 
     public override string ToString() => $"KMS key {Id}";
 }
 
-/// <summary>The configured keys of SSE-KMS, found by id, alias or ARN.</summary>
+/// <summary>Resolves configured SSE-KMS keys by ID, alias or ARN.</summary>
 internal sealed class KmsKeyRing(ImmutableArray<KmsKey> keys)
 {
     public static readonly KmsKeyRing Empty = new([]);
 
-    /// <summary>The key of requests that name none; null when there are no keys.</summary>
+    /// <summary>The key used when a request specifies none, or null if no keys are configured.</summary>
     public KmsKey? Default => keys.IsEmpty ? null : keys[0];
 
     public ImmutableArray<KmsKey> Keys => keys;
 
-    /// <summary>The key of that name, or null. An ARN names a key by what follows its account: <c>key/id</c> or <c>alias/name</c>.</summary>
+    /// <summary>Finds a key, or returns null. ARNs are matched by their resource component: <c>key/id</c> or <c>alias/name</c>.</summary>
     public KmsKey? Find(string name)
     {
         foreach (var key in keys)
@@ -40,7 +40,7 @@ internal sealed class KmsKeyRing(ImmutableArray<KmsKey> keys)
         return null;
     }
 
-    /// <summary>True for what can be the name of a key at all.</summary>
+    /// <summary>Checks whether a key identifier is well-formed.</summary>
     public static bool IsName(string text) => text.Length is > 0 and <= 2048 && text.All(c => c is > ' ' and <= '~');
 
     // arn:partition:kms:region:account:key/id

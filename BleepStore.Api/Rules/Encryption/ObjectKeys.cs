@@ -5,42 +5,41 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Encryption;
 
-/// <summary>How the bytes of an object are encrypted, with the key that does it.</summary>
-/// <param name="Record">What the object's record keeps.</param>
+/// <summary>An object's encryption settings and unwrapped data key.</summary>
+/// <param name="Record">The encryption metadata stored with the object.</param>
 /// <param name="Key">The data key.</param>
-/// <param name="CustomerKeyMd5">MD5 of the customer's key, which answers repeat; null for all others.</param>
+/// <param name="CustomerKeyMd5">The MD5 of the SSE-C key to echo in responses, or null for other modes.</param>
 internal sealed record ObjectEncryption(EncryptionRecord Record, DataKey Key, string? CustomerKeyMd5);
 
-/// <summary>What is asked of the encryption of new bytes.</summary>
-/// <param name="Mode">Whose key.</param>
+/// <summary>The encryption requested for a new object.</summary>
+/// <param name="Mode">SSE-S3, SSE-KMS or SSE-C.</param>
 internal sealed record EncryptionRequest(EncryptionMode Mode)
 {
-    /// <summary>Id or ARN of the key of SSE-KMS; null for the default one.</summary>
+    /// <summary>The KMS key ID or ARN, or null for the default key.</summary>
     public string? KeyId { get; init; }
 
-    /// <summary>Encryption context of SSE-KMS, checked, as sent; null for none.</summary>
+    /// <summary>The validated SSE-KMS encryption context in its original encoding, or null.</summary>
     public string? Context { get; init; }
 
-    /// <summary>True for an S3 Bucket Key.</summary>
     public bool BucketKeyEnabled { get; init; }
 
-    /// <summary>False where the bucket decides on the Bucket Key.</summary>
+    /// <summary>Whether the request specified the Bucket Key setting. If not, the bucket's setting applies.</summary>
     public bool SaysBucketKey { get; init; }
 
-    /// <summary>The key of SSE-C.</summary>
+    /// <summary>The SSE-C key.</summary>
     public CustomerKey? CustomerKey { get; init; }
 }
 
-/// <summary>Makes the data keys of objects and opens them again, whoever's key wraps them.</summary>
+/// <summary>Generates, wraps and unwraps object data keys for all encryption modes.</summary>
 internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings settings)
 {
-    /// <summary>Name of the key of SSE-KMS that every store has.</summary>
+    /// <summary>The alias of the built-in SSE-KMS key.</summary>
     private const string ManagedKeyId = "alias/aws/s3";
 
     private static ReadOnlySpan<byte> ETagPurpose => "bleepstore etag 1"u8;
 
-    /// <summary>A fresh data key.</summary>
-    /// <exception cref="S3Exception">KMS.NotFoundException: the ring has no key of that name.</exception>
+    /// <summary>Generates and wraps a new data key.</summary>
+    /// <exception cref="S3Exception">KMS.NotFoundException: the KMS key is not configured.</exception>
     public async ValueTask<ObjectEncryption> CreateAsync(EncryptionRequest wanted, CancellationToken cancellationToken)
     {
         var (keyId, wrappingKey) = wanted switch
@@ -48,7 +47,7 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
             { Mode: EncryptionMode.SseS3 } => await storeKeys.GetCurrentAsync(cancellationToken),
             { Mode: EncryptionMode.SseC, CustomerKey: { } customer } => ("", customer.Key.ToArray()),
             { Mode: EncryptionMode.SseKms, KeyId: var id } => await FindKmsKeyAsync(id ?? settings.KmsKeys.Default?.Id ?? ManagedKeyId, isNew: true, cancellationToken),
-            _ => throw new ArgumentOutOfRangeException(nameof(wanted), wanted.Mode, "A mode without a key."),
+            _ => throw new ArgumentOutOfRangeException(nameof(wanted), wanted.Mode, "No wrapping key is available for this encryption mode."),
         };
         var dataKey = RandomNumberGenerator.GetBytes(DataKey.SizeBytes);
         var wrapped = KeyEnvelope.Wrap(wrappingKey, dataKey, KeyEnvelope.PurposeOf(wanted.Mode, keyId, wanted.Context));
@@ -56,28 +55,28 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         return new ObjectEncryption(record, new DataKey(dataKey, ETagKeyOf(wanted.Mode, wrappingKey)), wanted.CustomerKey?.Md5);
     }
 
-    /// <summary>The data key of a record; null when the customer's key is not the one that wrapped it.</summary>
-    /// <param name="customerKey">The key of the request; not null for SSE-C.</param>
-    /// <exception cref="S3Exception">KMS.NotFoundException: the ring has the key no more.</exception>
-    /// <exception cref="InvalidDataException">The record is damaged.</exception>
+    /// <summary>Unwraps a record's data key. Returns null if the SSE-C key is incorrect.</summary>
+    /// <param name="customerKey">The key from the request. Required for SSE-C.</param>
+    /// <exception cref="S3Exception">KMS.NotFoundException: the KMS key is no longer configured.</exception>
+    /// <exception cref="InvalidDataException">The record is corrupt.</exception>
     public async ValueTask<DataKey?> TryOpenAsync(EncryptionRecord record, CustomerKey? customerKey, CancellationToken cancellationToken)
     {
         var wrappingKey = record.Mode switch
         {
             EncryptionMode.SseS3 => await storeKeys.GetAsync(record.KeyId, cancellationToken),
             EncryptionMode.SseKms => (await FindKmsKeyAsync(record.KeyId, isNew: false, cancellationToken)).Key,
-            EncryptionMode.SseC => (customerKey ?? throw new InvalidOperationException("Bytes of a customer's key are opened without one.")).Key.ToArray(),
-            _ => throw new InvalidDataException($"A record names an encryption mode {(int)record.Mode} that this release does not know."),
+            EncryptionMode.SseC => (customerKey ?? throw new InvalidOperationException("A customer key is required to read an SSE-C object.")).Key.ToArray(),
+            _ => throw new InvalidDataException($"Encryption mode {(int)record.Mode} is not supported by this release."),
         };
         var purpose = KeyEnvelope.PurposeOf(record.Mode, record.KeyId, record.Context);
         return KeyEnvelope.TryUnwrap(wrappingKey, record.WrappedKey.Span, purpose) is { } dataKey
             ? new DataKey(dataKey, ETagKeyOf(record.Mode, wrappingKey))
             : record.Mode == EncryptionMode.SseC ? null
-            : throw new InvalidDataException($"A data key was not wrapped by the key {record.KeyId} that its record names.");
+            : throw new InvalidDataException($"Failed to unwrap the data key: key {record.KeyId} does not match the key that wrapped it.");
     }
 
-    /// <summary>The data key of a record that no customer has to bring a key for; null where the store's or ring's key is not at hand.</summary>
-    /// <exception cref="InvalidDataException">The record is damaged.</exception>
+    /// <summary>Unwraps a server-managed data key. Returns null for SSE-C or if the wrapping key is unavailable.</summary>
+    /// <exception cref="InvalidDataException">The record is corrupt.</exception>
     public async ValueTask<DataKey?> FindOwnAsync(EncryptionRecord record, CancellationToken cancellationToken)
     {
         try
@@ -106,7 +105,7 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
                 id.StartsWith("arn:", StringComparison.Ordinal) || Guid.TryParse(id, out _) ? $"Key '{id}' does not exist" : $"Invalid keyId '{id}'"));
         }
 
-        // The store's first key for all time: what it wraps names this key and no number.
+        // The built-in alias must always map to store key 1, because records contain the alias and not the key number.
         if (isNew)
         {
             await storeKeys.GetCurrentAsync(cancellationToken);
@@ -115,7 +114,7 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         return (id, await storeKeys.GetAsync("1", cancellationToken));
     }
 
-    // By the wrapping key: a client's second attempt at the same bytes has another data key and has to get the same tag.
+    // Derive from the wrapping key: a retried upload gets a new data key but must produce the same ETag.
     private static byte[]? ETagKeyOf(EncryptionMode mode, byte[] wrappingKey)
         => mode == EncryptionMode.SseS3 ? null : HKDF.Expand(HashAlgorithmName.SHA256, wrappingKey, DataKey.SizeBytes, ETagPurpose.ToArray());
 }

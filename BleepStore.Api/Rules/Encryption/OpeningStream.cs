@@ -4,9 +4,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Encryption;
 
-/// <summary>
-/// Decrypts a range of a segment. No byte of a frame is handed out before the whole frame is known to be what was written there.
-/// </summary>
+/// <summary>Decrypts a range of a segment. Each frame is fully authenticated before any of its data is returned.</summary>
 internal sealed class OpeningStream : ForwardStream
 {
     private readonly Stream _source;
@@ -31,7 +29,7 @@ internal sealed class OpeningStream : ForwardStream
         _left = length;
     }
 
-    /// <summary>Which stored bytes hold a range of the content.</summary>
+    /// <summary>Maps a plaintext range to the ciphertext frames that contain it.</summary>
     public static (long Offset, long Length) StoredRange(long plainLength, long offset, long length)
     {
         var first = offset / SealedLayout.PlainFrameBytes * SealedLayout.FrameBytes;
@@ -39,10 +37,10 @@ internal sealed class OpeningStream : ForwardStream
         return (first, Math.Min(end, SealedLayout.StoredLength(plainLength)) - first);
     }
 
-    /// <summary>Opens a range that is not empty.</summary>
-    /// <param name="source">The stored bytes of <see cref="StoredRange"/>; owned from now on.</param>
-    /// <param name="cipher">The segment's; owned from now on.</param>
-    /// <param name="plainLength">Content of the whole segment.</param>
+    /// <summary>Opens a non-empty range.</summary>
+    /// <param name="source">The ciphertext for <see cref="StoredRange"/>. The stream takes ownership.</param>
+    /// <param name="cipher">The segment's cipher. The stream takes ownership.</param>
+    /// <param name="plainLength">The plaintext length of the entire segment.</param>
     public static OpeningStream Open(Stream source, SegmentCipher cipher, BlobId id, long plainLength, long offset, long length)
         => new(source, cipher, id, plainLength, offset, length);
 
@@ -52,7 +50,7 @@ internal sealed class OpeningStream : ForwardStream
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         if (_hasFailed)
         {
-            // An end would look like that of the range.
+            // Throw again, because returning 0 would look like a successful end of stream.
             throw Damaged();
         }
 
@@ -70,14 +68,14 @@ internal sealed class OpeningStream : ForwardStream
             var plain = stored - SealedLayout.TagBytes;
             if (_skip == 0 && plain <= _left && room.Length >= stored)
             {
-                // Decrypted where it is read.
+                // Decrypt in place in the caller's buffer.
                 await ReadFrameAsync(room[..stored], cancellationToken);
                 _left -= plain;
                 total += plain;
                 continue;
             }
 
-            // Stopping at the border of a frame lets the next call decrypt in place again.
+            // Stopping at a frame boundary lets the next call decrypt in place.
             if (total > 0)
             {
                 break;
@@ -138,5 +136,5 @@ internal sealed class OpeningStream : ForwardStream
         _number++;
     }
 
-    private BlobCorruptException Damaged() => new(_id, $"frame {_number} fails its authentication");
+    private BlobCorruptException Damaged() => new(_id, $"frame {_number} failed authentication");
 }

@@ -1,25 +1,25 @@
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// How encrypted bytes lie: frames of 64 KiB, each ciphertext and then its tag; the last one may be shorter. So a frame is one frame of the
-/// storage too, and a range touches no more of them than it would in plain.
+/// The layout of encrypted data: 64 KiB frames of ciphertext followed by a tag. The last frame may be shorter. Frames align with storage frames to
+/// avoid extra I/O on range reads.
 /// </summary>
 internal static class SealedLayout
 {
-    /// <summary>Stored bytes of a frame.</summary>
+    /// <summary>The stored frame size, including the tag.</summary>
     public const int FrameBytes = 64 * 1024;
 
-    /// <summary>Bytes that a frame has beside its content.</summary>
+    /// <summary>The authentication tag size.</summary>
     public const int TagBytes = 16;
 
-    /// <summary>Content of a frame.</summary>
+    /// <summary>The plaintext capacity of a frame.</summary>
     public const int PlainFrameBytes = FrameBytes - TagBytes;
 
-    /// <summary>Stored bytes of so much content; nothing is stored of nothing.</summary>
+    /// <summary>Converts a plaintext length to a stored length. Empty content has no frames.</summary>
     public static long StoredLength(long plainLength)
         => plainLength + (TagBytes * ((plainLength + PlainFrameBytes - 1) / PlainFrameBytes));
 
-    /// <summary>Content of so many stored bytes.</summary>
+    /// <summary>Converts a stored length to a plaintext length.</summary>
     public static long PlainLength(long storedLength)
         => storedLength - (TagBytes * ((storedLength + FrameBytes - 1) / FrameBytes));
 }

@@ -5,8 +5,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Encrypts what is read through it, frame by frame. The last frame comes only after the source has ended, so a source that throws at its last
-/// read leaves bytes that nothing can open. Disposes the cipher, not the source.
+/// Encrypts a stream frame by frame. The final frame is emitted only after the source ends, so a source that throws on its last read never produces a
+/// valid segment. Disposes the cipher but not the source.
 /// </summary>
 internal sealed class SealingStream(Stream source, SegmentCipher cipher) : ForwardStream
 {
@@ -79,7 +79,7 @@ internal sealed class SealingStream(Stream source, SegmentCipher cipher) : Forwa
         base.Dispose(disposing);
     }
 
-    /// <summary>Fills a frame and learns whether another follows it.</summary>
+    /// <summary>Fills a frame and reads ahead to determine whether it is the last.</summary>
     private async ValueTask FillAsync(CancellationToken cancellationToken)
     {
         while (!_hasEnded && _filled < SealedLayout.PlainFrameBytes)
@@ -95,7 +95,7 @@ internal sealed class SealingStream(Stream source, SegmentCipher cipher) : Forwa
             _hasEnded = _filledAhead == 0;
         }
 
-        // Only a source without any bytes ends without a frame.
+        // An empty source produces no frames.
         _isDone = _filled == 0;
     }
 

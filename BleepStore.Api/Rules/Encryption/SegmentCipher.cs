@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Encrypts the frames of one segment with AES-256-GCM under a key that no other segment has. The nonce is the frame's number and whether it is
-/// the last, so that a frame is only itself in its own place, and the bytes cannot end early. One thread at a time.
+/// Encrypts a segment's frames with AES-256-GCM and a per-segment key. The nonce contains the frame number and a final-frame flag, so reordering and
+/// truncation are detected. Not thread-safe.
 /// </summary>
 internal sealed class SegmentCipher : IDisposable
 {
@@ -13,10 +13,10 @@ internal sealed class SegmentCipher : IDisposable
 
     private readonly AesGcm _aes;
 
-    /// <summary>Takes over a key of 32 bytes.</summary>
+    /// <summary>Creates a cipher from a 32-byte key.</summary>
     public SegmentCipher(ReadOnlySpan<byte> key) => _aes = new AesGcm(key, SealedLayout.TagBytes);
 
-    /// <summary>Encrypts one frame; <paramref name="sealedFrame"/> is longer by the tag.</summary>
+    /// <summary>Encrypts a frame. <paramref name="sealedFrame"/> must have the length of the plaintext plus the tag.</summary>
     public void Seal(long number, bool isLast, ReadOnlySpan<byte> plain, Span<byte> sealedFrame)
     {
         Span<byte> nonce = stackalloc byte[NonceBytes];
@@ -24,8 +24,8 @@ internal sealed class SegmentCipher : IDisposable
         _aes.Encrypt(nonce, plain, sealedFrame[..plain.Length], sealedFrame[plain.Length..]);
     }
 
-    /// <summary>Decrypts one frame; false when it is not what was encrypted there, and then nothing of it is in <paramref name="plain"/>.</summary>
-    /// <param name="plain">Shorter by the tag; may be the same memory.</param>
+    /// <summary>Decrypts a frame. If authentication fails, clears <paramref name="plain"/> and returns false.</summary>
+    /// <param name="plain">The output buffer, which excludes the tag. In-place decryption is supported.</param>
     public bool TryOpen(long number, bool isLast, ReadOnlySpan<byte> sealedFrame, Span<byte> plain)
     {
         Span<byte> nonce = stackalloc byte[NonceBytes];

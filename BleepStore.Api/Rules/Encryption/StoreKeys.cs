@@ -8,8 +8,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// The store's own keys, which wrap the data keys of SSE-S3. They are rows, wrapped by the root key: a new root key rewraps these few and no object.
-/// The first is made when it is first needed. Safe for concurrent use.
+/// Manages the keys that wrap SSE-S3 data keys. They are stored in metadata, wrapped by the root key, so root key rotation does not rewrite objects.
+/// The first key is created on demand. Thread-safe.
 /// </summary>
 internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimeProvider time)
 {
@@ -18,14 +18,14 @@ internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimePr
 
     private readonly ConcurrentDictionary<int, byte[]> _keys = new();
 
-    /// <summary>The key for what is written now, made where there is none.</summary>
+    /// <summary>Returns the key for new writes, creating it if necessary.</summary>
     public async ValueTask<(string Id, byte[] Key)> GetCurrentAsync(CancellationToken cancellationToken)
     {
         if (!_keys.TryGetValue(CurrentId, out var key))
         {
             var fresh = rootKey.Wrap(RandomNumberGenerator.GetBytes(DataKey.SizeBytes), ContextOf(CurrentId));
             var command = new AddStoreKey { Time = time.GetUtcNow(), Id = CurrentId, WrappedKey = fresh };
-            // Somebody may have been faster: then theirs is the key.
+            // If a concurrent caller created the key first, the command returns that key.
             var stored = await metadata.ExecuteAsync(command, cancellationToken);
             key = _keys.GetOrAdd(CurrentId, rootKey.Unwrap(stored.Span, ContextOf(CurrentId)));
         }
@@ -33,8 +33,8 @@ internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimePr
         return (CurrentId.ToString(CultureInfo.InvariantCulture), key);
     }
 
-    /// <summary>The key of that number, which wrapped something.</summary>
-    /// <exception cref="InvalidDataException">There is none.</exception>
+    /// <summary>Returns an existing store key.</summary>
+    /// <exception cref="InvalidDataException">The key does not exist.</exception>
     public async ValueTask<byte[]> GetAsync(string id, CancellationToken cancellationToken)
     {
         if (int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
@@ -55,9 +55,9 @@ internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimePr
             }
         }
 
-        throw new InvalidDataException($"The metadata has no store key {id}, by which it says that bytes are encrypted.");
+        throw new InvalidDataException($"Cannot decrypt the object: store key {id} is missing from the metadata.");
     }
 
-    /// <summary>What a store key is wrapped for, by the root key.</summary>
+    /// <summary>The context used when the root key wraps a store key.</summary>
     public static string ContextOf(int id) => string.Create(CultureInfo.InvariantCulture, $"store-key/{id}");
 }

@@ -1,13 +1,13 @@
 namespace BleepStore.Api.Rules.Expiration;
 
-/// <summary>When what lifecycle rules say in days is due.</summary>
-/// <param name="Day">How long a day is: 24 hours, or less for who wants to watch rules at work.</param>
+/// <summary>Converts the day counts in lifecycle rules to due dates.</summary>
+/// <param name="Day">The length of a day: 24 hours, or less for testing rules.</param>
 internal sealed record LifecycleCalendar(TimeSpan Day)
 {
-    /// <summary>The calendar of everybody, by which clients are told dates.</summary>
+    /// <summary>The 24-hour calendar, used for dates reported to clients.</summary>
     public static readonly LifecycleCalendar Real = new(TimeSpan.FromDays(1));
 
-    /// <summary>Days after a moment, rounded up to the next midnight, as S3 does.</summary>
+    /// <summary>Adds days to a timestamp and rounds up to midnight UTC, as S3 does.</summary>
     public DateTimeOffset DueAt(DateTimeOffset from, int days)
     {
         if (days >= (DateTimeOffset.MaxValue.UtcTicks - from.UtcTicks) / Day.Ticks)

@@ -3,10 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Expiration;
 
-/// <summary>What the rules of a bucket want with one of its versions or uploads, and when. Pure: it looks at nothing but what it is given.</summary>
+/// <summary>Pure functions that determine when lifecycle actions are due for object versions and uploads.</summary>
 internal static class LifecycleDecisions
 {
-    /// <summary>When the current object expires and by which rule: the earliest; null for never.</summary>
+    /// <summary>Returns the current version's earliest expiration time and its rule, or null if no rule applies.</summary>
     public static (DateTimeOffset At, LifecycleRule Rule)? FindExpiration(
         LifecycleConfiguration configuration, ObjectRecord current, LifecycleCalendar calendar)
     {
@@ -25,7 +25,7 @@ internal static class LifecycleDecisions
         return found;
     }
 
-    /// <summary>When an open upload is aborted and by which rule: the earliest; null for never.</summary>
+    /// <summary>Returns an upload's earliest abort time and its rule, or null if no rule applies.</summary>
     public static (DateTimeOffset At, LifecycleRule Rule)? FindAbort(
         LifecycleConfiguration configuration, string key, DateTimeOffset initiatedAt, LifecycleCalendar calendar)
     {
@@ -42,12 +42,9 @@ internal static class LifecycleDecisions
         return found;
     }
 
-    /// <summary>How many noncurrent versions there must be that are newer than one, so that it goes; null where it is not its time.</summary>
-    /// <param name="configuration">The rules.</param>
+    /// <summary>Returns how many newer noncurrent versions must exist before this version is deleted, or null if it is not yet due.</summary>
     /// <param name="version">The noncurrent version or delete marker.</param>
-    /// <param name="since">When the next newer one took its place.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="calendar">The calendar.</param>
+    /// <param name="since">The time at which the version became noncurrent.</param>
     public static int? FindKeptNewer(
         LifecycleConfiguration configuration, ObjectRecord version, DateTimeOffset since, DateTimeOffset now, LifecycleCalendar calendar)
     {
@@ -63,7 +60,7 @@ internal static class LifecycleDecisions
         return fewest;
     }
 
-    /// <summary>True when a delete marker goes that is all that is left of its key.</summary>
+    /// <summary>Checks whether a delete marker with no remaining versions is due for removal.</summary>
     public static bool IsMarkerDue(LifecycleConfiguration configuration, ObjectRecord marker, DateTimeOffset now, LifecycleCalendar calendar)
         => configuration.Rules.Any(rule => rule.IsEnabled
             && Fits(rule, marker)
@@ -71,7 +68,7 @@ internal static class LifecycleDecisions
                 || (rule.ExpirationDays is { } days && now >= calendar.DueAt(marker.LastModified, days))
                 || now >= rule.ExpirationDate));
 
-    // A marker has neither tags nor size: a rule that asks for some is not about it.
+    // Delete markers never match tag or size filters.
     private static bool Fits(LifecycleRule rule, ObjectRecord version)
         => version.IsDeleteMarker
             ? rule.Filter.FitsKey(version.Key) && rule.Filter.Tags.IsEmpty && !rule.Filter.HasSize

@@ -7,12 +7,12 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Rules.Locks;
 
 /// <summary>
-/// The condition keys by which policies limit locks, from the headers of a write or from the document of PutObjectRetention and PutObjectLegalHold.
-/// A date is read as the operation reads it: what a policy cannot see must not be stored either.
+/// Provides Object Lock condition keys from write headers or the PutObjectRetention and PutObjectLegalHold bodies. Dates use the same parser as the
+/// operations, so a date cannot be stored without being visible to policies.
 /// </summary>
 internal static class LockConditionKeys
 {
-    /// <summary>The value of a key; null where the request says nothing of it.</summary>
+    /// <summary>Returns a condition key's value, or null if the request does not set it.</summary>
     public static string? Find(string key, VerifiedRequest request, S3OperationDefinition definition, ReadOnlyMemory<byte> document, DateTimeOffset now)
     {
         if (key == "s3:object-lock-remaining-retention-days")
@@ -32,7 +32,7 @@ internal static class LockConditionKeys
         };
     }
 
-    // A document that is none is refused by the operation itself.
+    // The operation rejects malformed XML later.
     private static string? FindElement(ReadOnlyMemory<byte> document, string root, string name)
     {
         try

@@ -5,23 +5,23 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Locks;
 
-/// <summary>The headers by which a write locks the version that it makes, and by which a read tells of it.</summary>
+/// <summary>Parses Object Lock request headers and writes the corresponding response headers.</summary>
 internal static class LockHeaders
 {
     private const string Mode = "x-amz-object-lock-mode";
     private const string RetainUntil = "x-amz-object-lock-retain-until-date";
     private const string Hold = "x-amz-object-lock-legal-hold";
 
-    /// <summary>Headers of writes, for the API document.</summary>
+    /// <summary>Object Lock request headers, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> All = [Mode, RetainUntil, Hold];
 
-    /// <summary>True when the request says something about locks.</summary>
+    /// <summary>Checks whether the request has any Object Lock headers.</summary>
     public static bool AreSent(S3Request request)
         => request.Header(Mode) is not null || request.Header(RetainUntil) is not null || request.Header(Hold) is not null;
 
     /// <summary>
-    /// The demand of a write, and the rights to lock where it does: no access control list grants those, or whoever may write could fill a bucket with
-    /// what nobody can remove. Parameters of a presigned URL stand for headers and count like them.
+    /// Adds the retention and legal hold permissions that a write requires. ACLs cannot grant them; otherwise, any writer could fill a bucket with
+    /// undeletable objects. Presigned URL parameters count as headers.
     /// </summary>
     public static ImmutableArray<Demand> Demands(IncomingRequest request, Demand demand)
     {
@@ -38,8 +38,8 @@ internal static class LockHeaders
         };
     }
 
-    /// <summary>What the headers say; nothing where there are none.</summary>
-    /// <exception cref="S3Exception">The bucket has no object lock, or the values are none.</exception>
+    /// <summary>Parses the headers. Returns <see cref="ObjectLock.None"/> if they are absent.</summary>
+    /// <exception cref="S3Exception">The values are invalid, or Object Lock is not enabled on the bucket.</exception>
     public static ObjectLock Read(S3Request request, DateTimeOffset now)
     {
         if (!AreSent(request))
@@ -63,7 +63,7 @@ internal static class LockHeaders
             : throw new S3Exception(S3Errors.InvalidRequest.Because("Bucket is missing ObjectLockConfiguration"));
     }
 
-    /// <summary>Adds what keeps a version.</summary>
+    /// <summary>Adds the retention and legal hold headers.</summary>
     public static S3Response WithLock(this S3Response response, ObjectLock locked)
     {
         if (locked.Mode != RetentionMode.None)
@@ -74,8 +74,8 @@ internal static class LockHeaders
         return locked.LegalHold == LegalHold.Unset ? response : response.With(Hold, LockXml.Name(locked.LegalHold));
     }
 
-    /// <summary>A date of a retention, which must lie ahead.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: it does not.</exception>
+    /// <summary>Validates a retain-until date.</summary>
+    /// <exception cref="S3Exception">InvalidArgument: the date is not in the future.</exception>
     public static DateTimeOffset CheckFuture(DateTimeOffset time, string argument, DateTimeOffset now)
         => time > now
             ? time

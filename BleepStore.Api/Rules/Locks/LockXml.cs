@@ -5,13 +5,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Locks;
 
-/// <summary>The documents of object lock: a bucket's configuration, a version's retention, a version's legal hold.</summary>
+/// <summary>Parses and writes Object Lock configuration, retention and legal hold XML.</summary>
 internal static class LockXml
 {
     private const int MaxDays = 36_500;
     private const int MaxYears = 100;
 
-    /// <summary>Reads an <c>ObjectLockConfiguration</c>: the default retention; null for none.</summary>
+    /// <summary>Parses an <c>ObjectLockConfiguration</c> and returns its default retention, if any.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidArgument.</exception>
     public static DefaultRetention? ReadConfiguration(ReadOnlyMemory<byte> document)
     {
@@ -54,7 +54,7 @@ internal static class LockXml
         writer.End();
     }
 
-    /// <summary>Reads a <c>Retention</c>; an empty one ends the retention that there is.</summary>
+    /// <summary>Parses a <c>Retention</c> document. An empty document requests removal of the retention.</summary>
     /// <exception cref="S3Exception">MalformedXML, or InvalidArgument for a date that is past.</exception>
     public static (RetentionMode Mode, DateTimeOffset RetainUntil) ReadRetention(ReadOnlyMemory<byte> document, DateTimeOffset now)
     {
@@ -89,7 +89,7 @@ internal static class LockXml
         writer.End();
     }
 
-    // A mode of a later release is one that nobody gets around.
+    // Treat unknown modes from newer releases as compliance mode, which cannot be bypassed.
     public static string Name(RetentionMode mode) => mode == RetentionMode.Governance ? "GOVERNANCE" : "COMPLIANCE";
 
     public static string Name(LegalHold hold) => hold == LegalHold.On ? "ON" : "OFF";

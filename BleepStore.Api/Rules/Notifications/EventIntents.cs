@@ -9,24 +9,24 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Notifications;
 
-/// <summary>Whom the store can tell of events.</summary>
-/// <param name="Names">Targets that configurations of buckets may name.</param>
-/// <param name="All">Targets that are told of everything at the moment.</param>
-/// <param name="IsFull">True while so many events wait that nothing may happen that has to be told.</param>
-/// <param name="Wake">Says that there are new events.</param>
+/// <summary>The available event targets and the state of the event queue.</summary>
+/// <param name="Names">The target names allowed in bucket notification configurations.</param>
+/// <param name="All">Returns the targets currently subscribed to all events.</param>
+/// <param name="IsFull">Returns true if the queue is full and writes that produce events must be rejected.</param>
+/// <param name="Wake">Signals that new events are available.</param>
 internal sealed record EventAudience(ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<bool> IsFull, Action Wake);
 
-/// <summary>Decides who has to be told of what a request or a rule is about to change; the change's command carries it.</summary>
+/// <summary>Selects the event targets for a pending change. The resulting intent is committed with the metadata command.</summary>
 internal sealed class EventIntents(EventAudience audience, TimeProvider time)
 {
-    /// <summary>Who stands for rules of the bucket and for logs, where AWS names its own service.</summary>
+    /// <summary>The principal reported for lifecycle actions and access log delivery, as in AWS.</summary>
     private const string Service = "s3.amazonaws.com";
 
-    // By reference, as the documents themselves: as long as a bucket's configuration is kept, so are its rules.
+    // Keyed by reference, so compiled rules are cached for the lifetime of their configuration.
     private readonly ConditionalWeakTable<NotificationConfiguration, StrongBox<ImmutableArray<EventRule>>> _rules = [];
 
-    /// <summary>The event of a request, or null when nobody has to be told.</summary>
-    /// <exception cref="S3Exception">SlowDown: too many events wait.</exception>
+    /// <summary>Builds the event for a request, or returns null if there are no subscribers.</summary>
+    /// <exception cref="S3Exception">SlowDown: the event queue is full.</exception>
     public EventIntent? Of(VerifiedRequest request, S3OperationDefinition definition, BucketRecord? bucket)
     {
         if ((definition.Event is null && definition.Notification is null) || Make(definition.Event, definition.Notification ?? "", bucket) is not { } intent)
@@ -42,14 +42,13 @@ internal sealed class EventIntents(EventAudience audience, TimeProvider time)
         };
     }
 
-    /// <summary>The event of what the store itself changes in a bucket, or null when nobody has to be told.</summary>
-    /// <param name="type">Type among the store's own events; null for none.</param>
-    /// <param name="notification">What S3 calls it; of a removal without its last part.</param>
-    /// <param name="bucket">The bucket.</param>
+    /// <summary>Builds the event for a server-initiated change, or returns null if there are no subscribers.</summary>
+    /// <param name="type">The BleepStore event type, if any.</param>
+    /// <param name="notification">The S3 event name. For deletions, omit the last component.</param>
     public EventIntent? OfStore(string? type, string notification, BucketRecord bucket)
         => Make(type, notification, bucket);
 
-    /// <summary>The change was made: its event, if it had one, need not wait any longer.</summary>
+    /// <summary>Wakes event delivery after a change with an event has been committed.</summary>
     public void Made(EventIntent? intent)
     {
         if (intent is not null)
@@ -58,12 +57,12 @@ internal sealed class EventIntents(EventAudience audience, TimeProvider time)
         }
     }
 
-    /// <summary>The event by which the targets of a new configuration are tried.</summary>
+    /// <summary>Builds the test event for the targets of a new configuration.</summary>
     public EventIntent? OfTest(S3Request request, NotificationConfiguration configuration) => Make(type: null, S3EventRecord.TestEvent, bucket: null, RoutesOf(configuration)) is not { } intent
         ? null
         : intent with { RequestId = request.Incoming.RequestId, BucketOwner = request.Bucket.OwnerId, Principal = request.CallerId };
 
-    /// <summary>The ARNs of a configuration that name no target of this store.</summary>
+    /// <summary>Returns the destinations that are not configured on this server.</summary>
     public IEnumerable<NotificationTarget> FindUnknown(NotificationConfiguration configuration)
         => configuration.Targets.Where(target => !audience.Names.Contains(target.Name));
 
@@ -103,7 +102,7 @@ internal sealed class EventIntents(EventAudience audience, TimeProvider time)
         known => new([.. known.Targets.Where(target => audience.Names.Contains(target.Name)).Select(target
             => new EventRule(new EventRoute(target.Name, target.Id).ToString(), target.Events, target.Prefix ?? "", target.Suffix ?? ""))])).Value;
 
-    // The last part of a removal's name is decided when it happens.
+    // The last component of a deletion event's name is determined at commit time.
     private static bool IsOf(string mask, string notification)
         => EventRule.Covers(mask, notification) || mask.StartsWith(notification + ":", StringComparison.Ordinal);
 }

@@ -4,25 +4,24 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>What a bucket's configuration says of who may do what: compiled once for each text that a bucket's record holds.</summary>
-/// <param name="Policy">The bucket's policy; null where it has none.</param>
-/// <param name="Block">What it does against being public.</param>
-/// <param name="Ownership">Whose its objects are.</param>
+/// <summary>A bucket's access control settings. Each stored document is compiled once and cached.</summary>
+/// <param name="Policy">The bucket policy, or null.</param>
+/// <param name="Block">The Block Public Access settings.</param>
+/// <param name="Ownership">The Object Ownership setting.</param>
 internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAccessBlock Block, ObjectOwnership Ownership)
 {
-    /// <summary>Query name of the subresource, under which the record keeps the policy as it was sent.</summary>
+    /// <summary>The subresource name, also used as the policy's key in the bucket record.</summary>
     public const string PolicyName = "policy";
 
-    /// <summary>What holds where nothing is configured.</summary>
+    /// <summary>The settings of an unconfigured bucket.</summary>
     public static readonly BucketAccess Plain = new(Policy: null, PublicAccessBlock.None, ObjectOwnership.ObjectWriter);
 
-    // By reference: as long as a bucket's record is kept, so is its text.
+    // Keyed by string reference, so each policy is cached for the lifetime of its bucket record.
     private static readonly ConditionalWeakTable<string, PolicyDocument> Compiled = [];
 
-    /// <summary>True when no access control list counts.</summary>
     public bool AreAclsDisabled => Ownership == ObjectOwnership.BucketOwnerEnforced;
 
-    /// <summary>What holds for a bucket; a bucket that nobody configured costs nothing.</summary>
+    /// <summary>Returns a bucket's settings, with a fast path for unconfigured buckets.</summary>
     public static BucketAccess Of(BucketRecord bucket)
         => bucket.Configurations.IsEmpty ? Plain : new BucketAccess(FindPolicy(bucket), PublicAccessBlock.Of(bucket), OwnershipControls.Of(bucket));
 

@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>What S3 wants of a bucket's policy beyond its grammar: resources of that bucket, and actions and conditions that can apply to them.</summary>
+/// <summary>Validates that a bucket policy's resources belong to the bucket and that its actions and conditions apply to them.</summary>
 internal static class BucketPolicyRules
 {
     /// <summary>S3's limit: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucket-policies.html</summary>
@@ -8,8 +8,8 @@ internal static class BucketPolicyRules
 
     private const string ArnPrefix = "arn:aws:s3:::";
 
-    /// <summary>Refuses a policy that is none for this bucket.</summary>
-    /// <exception cref="PolicyException">With S3's sentence.</exception>
+    /// <summary>Validates a policy for the specified bucket.</summary>
+    /// <exception cref="PolicyException">The policy is invalid. The message matches S3's.</exception>
     public static void Check(PolicyDocument document, string bucket)
     {
         foreach (var statement in document.Statements)
@@ -26,8 +26,8 @@ internal static class BucketPolicyRules
         }
     }
 
-    /// <summary>Refuses a document above the limit; white space between its elements does not count.</summary>
-    /// <exception cref="PolicyException">It is too large.</exception>
+    /// <summary>Enforces the policy size limit, ignoring whitespace outside strings.</summary>
+    /// <exception cref="PolicyException">The policy is too large.</exception>
     public static void CheckSize(string text)
     {
         var (size, isInString) = (0, false);
@@ -58,7 +58,7 @@ internal static class BucketPolicyRules
     /// <summary>The ARN of a bucket, or of an object in it.</summary>
     public static string Arn(string bucket, string? key) => key is null ? ArnPrefix + bucket : $"{ArnPrefix}{bucket}/{key}";
 
-    // Whether a resource can name the bucket, objects in it, or both.
+    // Determines whether a resource pattern can match the bucket, its objects or both.
     private static ActionTarget TargetOf(PolicyPattern resource, string bucket)
     {
         if (resource.Source == "*")

@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>The names of condition keys: their one spelling, and which of them a bucket policy may name.</summary>
+/// <summary>Normalizes condition key names and lists the keys allowed in bucket policies.</summary>
 internal static class ConditionKey
 {
     /// <summary>https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_condition-keys.html</summary>
@@ -39,18 +39,18 @@ internal static class ConditionKey
         "s3:accesspointtag/",
     ];
 
-    /// <summary>The one spelling of a key: lower case, but what follows a slash, a tag's key, as it is.</summary>
+    /// <summary>Lowercases a condition key, preserving the case of any tag key after the slash.</summary>
     public static string Normalize(string key)
     {
         var slash = key.IndexOf('/', StringComparison.Ordinal);
         return slash < 0 ? key.ToLowerInvariant() : key[..slash].ToLowerInvariant() + key[slash..];
     }
 
-    /// <summary>True for a key that S3 or all of AWS defines.</summary>
+    /// <summary>Checks whether a key is an S3 or AWS global condition key.</summary>
     public static bool IsKnown(string normalized)
         => GlobalKeys.Contains(normalized) || S3Keys.Contains(normalized)
             || Array.Exists(Prefixes, prefix => normalized.Length > prefix.Length && normalized.StartsWith(prefix, StringComparison.Ordinal));
 
-    /// <summary>True for the keys that only listings have.</summary>
+    /// <summary>Checks whether a key applies only to list operations.</summary>
     public static bool IsOfListing(string normalized) => normalized is "s3:prefix" or "s3:delimiter" or "s3:max-keys";
 }

@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>How a condition compares.</summary>
+/// <summary>The type of comparison that a condition performs.</summary>
 internal enum Comparison
 {
     Text,
@@ -17,7 +17,7 @@ internal enum Comparison
     Null,
 }
 
-/// <summary>How two values have to stand to each other.</summary>
+/// <summary>The relational operator of a condition.</summary>
 internal enum Relation
 {
     Equal,
@@ -27,28 +27,25 @@ internal enum Relation
     GreaterOrEqual,
 }
 
-/// <summary>How many of a key's values a condition speaks of.</summary>
+/// <summary>The set operator for a multivalued condition key.</summary>
 internal enum Quantifier
 {
-    /// <summary>The one value of the key.</summary>
+    /// <summary>No set operator.</summary>
     None,
 
-    /// <summary>Each value; true where there is none.</summary>
+    /// <summary>Every request value must match. True if the key is absent.</summary>
     ForAllValues,
 
-    /// <summary>At least one value; false where there is none.</summary>
+    /// <summary>At least one request value must match. False if the key is absent.</summary>
     ForAnyValue,
 }
 
-/// <summary>
-/// One operator of a <c>Condition</c>, taken apart:
-/// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_condition_operators.html
-/// </summary>
-/// <param name="Comparison">What is compared.</param>
-/// <param name="Relation">How.</param>
-/// <param name="IsNegated">True when no value of the policy may match.</param>
-/// <param name="Quantifier">Whose values.</param>
-/// <param name="IfExists">True when an absent key fulfils the condition.</param>
+/// <summary>A parsed condition operator: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_condition_operators.html</summary>
+/// <param name="Comparison">The comparison type.</param>
+/// <param name="Relation">The relational operator.</param>
+/// <param name="IsNegated">Whether the operator is negated, as in StringNotEquals.</param>
+/// <param name="Quantifier">The set operator.</param>
+/// <param name="IfExists">Whether an absent key satisfies the condition.</param>
 internal sealed record ConditionOperator(Comparison Comparison, Relation Relation, bool IsNegated, Quantifier Quantifier, bool IfExists)
 {
     private const string AllPrefix = "ForAllValues:";
@@ -87,7 +84,7 @@ internal sealed record ConditionOperator(Comparison Comparison, Relation Relatio
             ["Null"] = (Comparison.Null, Relation.Equal, false),
         }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The operator of that name; null when there is none.</summary>
+    /// <summary>Parses an operator name, or returns null if it is invalid.</summary>
     public static ConditionOperator? Find(string name)
     {
         var quantifier = name.StartsWith(AllPrefix, StringComparison.OrdinalIgnoreCase) ? Quantifier.ForAllValues
@@ -102,7 +99,7 @@ internal sealed record ConditionOperator(Comparison Comparison, Relation Relatio
         var ifExists = rest.EndsWith(ExistsSuffix, StringComparison.OrdinalIgnoreCase);
         rest = ifExists ? rest[..^ExistsSuffix.Length] : rest;
 
-        // Whether a key is there can be asked only plainly.
+        // The Null operator cannot be combined with IfExists or a set operator.
         return Names.TryGetValue(rest, out var known) && (known.Comparison != Comparison.Null || (!ifExists && quantifier == Quantifier.None))
             ? new ConditionOperator(known.Comparison, known.Relation, known.IsNegated, quantifier, ifExists)
             : null;

@@ -16,13 +16,13 @@ internal sealed class ConditionValue
     private ConditionValue(PolicyPattern pattern, ImmutableArray<PolicyPattern> arn)
         => (_pattern, _arn) = (pattern, arn);
 
-    /// <summary>The value as the policy wrote it.</summary>
+    /// <summary>The original text from the policy.</summary>
     public string Source => _pattern.Source;
 
-    /// <summary>True when it stands for exactly one value: no wildcard, no variable.</summary>
+    /// <summary>Whether the value is a literal without wildcards or variables.</summary>
     public bool IsFixed => _pattern.IsFixed;
 
-    /// <summary>Compiles a value; null when it is none that the operator could compare.</summary>
+    /// <summary>Compiles a value, or returns null if it is invalid for the operator.</summary>
     public static ConditionValue? Compile(ConditionOperator op, string source, bool withVariables)
     {
         var isLike = op.Comparison is Comparison.TextLike;
@@ -38,7 +38,7 @@ internal sealed class ConditionValue
         return pattern.HasVariables || CanCompare(op.Comparison, source) ? new ConditionValue(pattern, []) : null;
     }
 
-    /// <summary>True when a value of the request stands to this one as the operator wants, its negation aside.</summary>
+    /// <summary>Compares a request value with this value. The caller applies any negation.</summary>
     public bool Matches(ConditionOperator op, string value, IConditionKeys keys) => op.Comparison switch
     {
         Comparison.Text or Comparison.TextIgnoringCase or Comparison.TextLike => _pattern.Matches(value, keys),
@@ -74,7 +74,7 @@ internal sealed class ConditionValue
         _ => true,
     };
 
-    /// <summary>Reads an address or a block of them, <c>10.0.0.0/8</c>; bits behind the prefix are no matter, as on AWS.</summary>
+    /// <summary>Parses an IP address or CIDR block such as <c>10.0.0.0/8</c>. As in AWS, host bits are ignored.</summary>
     public static bool TryNetwork(string text, out IPNetwork network)
     {
         network = default;
@@ -127,7 +127,7 @@ internal sealed class ConditionValue
         var parts = SplitArn(value);
         if (parts.Length != _arn.Length)
         {
-            // A lone asterisk is every ARN, and nothing else is any.
+            // A lone asterisk matches any well-formed ARN. All other patterns need the same number of components.
             return _arn.Length == 1 && parts.Length == ArnParts && Source == "*";
         }
 
@@ -142,7 +142,7 @@ internal sealed class ConditionValue
         return true;
     }
 
-    // A colon within a variable separates nothing, and the sixth part keeps its own colons.
+    // Colons inside a variable or the sixth component are not separators.
     private static string[] SplitArn(string text)
     {
         var parts = new List<string>(ArnParts);

@@ -1,16 +1,13 @@
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Text with wildcards: <c>*</c> for any run of characters, <c>?</c> for exactly one. Which characters are wildcards is told beside the text, so
-/// that a value put in for a variable can never become one.
+/// Matches wildcard patterns: <c>*</c> matches any sequence and <c>?</c> matches one character. A separate mask marks the wildcards, so substituted
+/// policy variables cannot inject them.
 /// </summary>
 internal static class Glob
 {
-    /// <summary>True when the whole text fits the whole pattern. Costs at most the product of both lengths.</summary>
-    /// <param name="pattern">The pattern's characters.</param>
-    /// <param name="isWild">For each of them, whether it is a wildcard.</param>
-    /// <param name="text">The text to be matched.</param>
-    /// <param name="ignoreCase">Whether letter case matters not.</param>
+    /// <summary>Matches the entire text against a pattern in O(pattern length * text length) time.</summary>
+    /// <param name="isWild">Indicates which pattern characters are wildcards.</param>
     public static bool Matches(ReadOnlySpan<char> pattern, ReadOnlySpan<bool> isWild, ReadOnlySpan<char> text, bool ignoreCase)
     {
         var (at, position) = (0, 0);
@@ -23,7 +20,7 @@ internal static class Glob
             }
             else if (at < pattern.Length && isWild[at])
             {
-                // One character is one code point: half a surrogate pair is none.
+                // "?" matches one code point, which may be a surrogate pair.
                 position += char.IsHighSurrogate(text[position]) && position + 1 < text.Length && char.IsLowSurrogate(text[position + 1]) ? 2 : 1;
                 at++;
             }

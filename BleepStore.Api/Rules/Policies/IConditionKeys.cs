@@ -3,17 +3,17 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// What a request says of itself, by condition key: where conditions and policy variables find their values. An implementation answers only
-/// from what the server knows or checked; whoever asks must take an empty answer for an absent key.
+/// Supplies request values to policy conditions and variables. Implementations must return only values that the server knows or has verified. An
+/// empty result means that the key is absent.
 /// </summary>
 internal interface IConditionKeys
 {
     /// <summary>The values of a key; empty when the request has none.</summary>
-    /// <param name="key">The key in lower case, but what follows a slash as the policy wrote it: <c>s3:existingobjecttag/Team</c>.</param>
+    /// <param name="key">The lowercase key, with case preserved after a slash: <c>s3:existingobjecttag/Team</c>.</param>
     ImmutableArray<string> Find(string key);
 }
 
-/// <summary>A request without any keys: for what is decided from the policy alone.</summary>
+/// <summary>An empty set of condition keys, for evaluating a policy without a request.</summary>
 internal sealed class NoConditionKeys : IConditionKeys
 {
     public static readonly NoConditionKeys Instance = new();

@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>One key of one operator of a <c>Condition</c>: what a request must say for its statement to apply.</summary>
-/// <param name="Operator">How it compares.</param>
-/// <param name="Key">The key, in its one spelling.</param>
-/// <param name="Values">The policy's values; one that matches is enough, or for a negated operator one too many.</param>
+/// <summary>A single operator and key in a statement's <c>Condition</c> block.</summary>
+/// <param name="Operator">The condition operator.</param>
+/// <param name="Key">The normalized condition key.</param>
+/// <param name="Values">The policy values. At least one must match, or none if the operator is negated.</param>
 internal sealed record PolicyCondition(ConditionOperator Operator, string Key, ImmutableArray<ConditionValue> Values)
 {
-    /// <summary>True when the request fulfils the condition.</summary>
+    /// <summary>Checks whether the request satisfies the condition.</summary>
     public bool Holds(IConditionKeys keys)
     {
         var found = keys.Find(Key);
@@ -27,7 +27,7 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
             };
         }
 
-        // Several values under no quantifier: a request must not pass by adding one, so the negated form speaks of all of them.
+        // Without a set operator, a negated condition must hold for every value. Otherwise, a request could bypass it by adding a value.
         var needsAll = Operator.Quantifier == Quantifier.ForAllValues || (Operator.Quantifier == Quantifier.None && Operator.IsNegated);
         foreach (var value in found)
         {

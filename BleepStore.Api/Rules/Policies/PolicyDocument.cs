@@ -2,51 +2,51 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>What a policy belongs to, which decides which elements it must and may have.</summary>
+/// <summary>The policy type, which determines the required and allowed elements.</summary>
 internal enum PolicyKind
 {
-    /// <summary>A bucket's: names principals, and resources of that bucket.</summary>
+    /// <summary>A bucket policy, which specifies principals and resources in the bucket.</summary>
     Bucket,
 
-    /// <summary>A user's, group's or role's: names no principals.</summary>
+    /// <summary>A user, group or role policy, which has no Principal element.</summary>
     Identity,
 
-    /// <summary>One that narrows a session; as an identity's.</summary>
+    /// <summary>A session policy, which restricts a session and uses identity policy syntax.</summary>
     Session,
 
-    /// <summary>A role's, of who may assume it: names principals, and no resources.</summary>
+    /// <summary>A role trust policy, which specifies principals but no resources.</summary>
     Trust,
 }
 
-/// <summary>What a policy, or several together, say to a question. The larger answer wins over the smaller.</summary>
+/// <summary>The result of policy evaluation. Higher values take precedence.</summary>
 internal enum PolicyDecision
 {
-    /// <summary>Nothing applies: denied, unless another policy allows.</summary>
+    /// <summary>No statement applies. Access is denied unless another policy allows it.</summary>
     None,
 
-    /// <summary>Allowed to the caller's account, whose own policies have to pass it on.</summary>
+    /// <summary>The caller's account is allowed. The caller also needs permission from an identity policy.</summary>
     AllowAccount,
 
-    /// <summary>Allowed to the caller.</summary>
+    /// <summary>The caller is allowed.</summary>
     Allow,
 
-    /// <summary>Denied, whatever else allows.</summary>
+    /// <summary>An explicit deny, which overrides any allow.</summary>
     Deny,
 }
 
-/// <summary>A policy, compiled: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_grammar.html</summary>
-/// <param name="Id">The document's own id, if any.</param>
-/// <param name="Statements">Its statements; their order means nothing.</param>
+/// <summary>A compiled policy: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_grammar.html</summary>
+/// <param name="Id">The optional policy ID.</param>
+/// <param name="Statements">The statements. Their order is not significant.</param>
 internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement> Statements)
 {
-    /// <summary>True when it says that it is of version 2012-10-17: one that says nothing is of an older one.</summary>
+    /// <summary>Whether Version is 2012-10-17. A missing Version defaults to 2008-10-17.</summary>
     public bool IsOfCurrentVersion { get; init; }
 
     /// <summary>Reads and compiles a policy.</summary>
     /// <param name="text">The JSON document.</param>
-    /// <param name="kind">What it belongs to.</param>
-    /// <param name="bucket">For a bucket's policy the bucket, whose resources alone it may name.</param>
-    /// <exception cref="PolicyException">It is not a policy of that kind.</exception>
+    /// <param name="kind">The policy type.</param>
+    /// <param name="bucket">For a bucket policy, the bucket to which all resources must belong.</param>
+    /// <exception cref="PolicyException">The document is not a valid policy of this type.</exception>
     public static PolicyDocument Parse(string text, PolicyKind kind, string? bucket = null)
     {
         var document = PolicyParser.Parse(text, kind);
@@ -58,7 +58,7 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
         return document;
     }
 
-    /// <summary>The strongest thing that a statement says: deny, allow, or nothing.</summary>
+    /// <summary>Evaluates the statements and returns the decision with the highest precedence.</summary>
     public PolicyDecision Decide(PolicyQuestion question)
     {
         var decision = PolicyDecision.None;

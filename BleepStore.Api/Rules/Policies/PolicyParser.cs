@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>Reads policies of every kind: the grammar of https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_grammar.html</summary>
+/// <summary>Parses all policy types: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_grammar.html</summary>
 internal static class PolicyParser
 {
     private const string CurrentVersion = "2012-10-17";
@@ -12,7 +12,7 @@ internal static class PolicyParser
     private static readonly JsonDocumentOptions Options = new() { AllowDuplicateProperties = false, MaxDepth = 12 };
 
     /// <summary>Reads and compiles a policy.</summary>
-    /// <exception cref="PolicyException">It is not a policy of that kind.</exception>
+    /// <exception cref="PolicyException">The document is not a valid policy of this type.</exception>
     public static PolicyDocument Parse(string text, PolicyKind kind)
     {
         var words = new PolicyWords(kind);
@@ -28,7 +28,7 @@ internal static class PolicyParser
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The second is what a lone half of a surrogate pair in a string throws.
+            // InvalidOperationException is thrown for an unpaired surrogate in a string.
             throw words.NoJson(e);
         }
     }
@@ -143,7 +143,7 @@ internal static class PolicyParser
         return conditions.DrainToImmutable();
     }
 
-    /// <summary>The values of a condition key: texts, numbers and truth values, one or a list.</summary>
+    /// <summary>Reads a string, number or Boolean, or an array of them.</summary>
     private static IEnumerable<string> ReadValues(JsonElement element, PolicyWords words) => element.ValueKind switch
     {
         JsonValueKind.Array => element.EnumerateArray().Select(item => ReadValue(item, words)),
@@ -171,12 +171,12 @@ internal static class PolicyParser
         };
     }
 
-    /// <summary>An empty list is to IAM what none is.</summary>
+    /// <summary>IAM treats an empty array as a missing element.</summary>
     private static bool IsNone(JsonElement element, PolicyWords words)
         => words.Kind is PolicyKind.Identity or PolicyKind.Session && element.ValueKind == JsonValueKind.Array && element.GetArrayLength() == 0;
 
-    /// <summary>One text, or a list of at least one.</summary>
-    /// <exception cref="PolicyException">Anything else.</exception>
+    /// <summary>Reads a string or a non-empty array of strings.</summary>
+    /// <exception cref="PolicyException">The element has any other shape.</exception>
     public static ImmutableArray<string> ReadTexts(JsonElement element, PolicyWords words)
     {
         var items = element.ValueKind == JsonValueKind.Array ? [.. element.EnumerateArray()] : ImmutableArray.Create(element);

@@ -4,7 +4,7 @@ using System.Text;
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// One text of a policy, compiled: an action, a resource or the value of a condition, with its wildcards and policy variables.
+/// A compiled action, resource or condition value that can contain wildcards and policy variables. See
 /// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_variables.html
 /// </summary>
 internal sealed class PolicyPattern
@@ -23,23 +23,21 @@ internal sealed class PolicyPattern
         (_fixedText, _fixedWild) = HasVariables ? ([], []) : Resolve(NoConditionKeys.Instance) ?? ([], []);
     }
 
-    /// <summary>The text as the policy wrote it.</summary>
+    /// <summary>The original text from the policy.</summary>
     public string Source { get; }
 
     public bool HasVariables { get; }
 
-    /// <summary>True when only one text fits, whatever is asked.</summary>
+    /// <summary>Whether the pattern is a literal without wildcards or variables.</summary>
     public bool IsFixed => !HasVariables && !_fixedWild.Contains(true);
 
-    /// <summary>Compiles a text.</summary>
-    /// <param name="source">The text.</param>
-    /// <param name="withVariables">Whether <c>${…}</c> stands for a value of the request: only policies of version 2012-10-17 have variables.</param>
+    /// <summary>Compiles a pattern.</summary>
+    /// <param name="withVariables">Whether to expand <c>${…}</c> variables, which require policy version 2012-10-17.</param>
     /// <param name="withWildcards">Whether <c>*</c> and <c>?</c> are wildcards.</param>
-    /// <param name="ignoreCase">Whether letter case matters not.</param>
     public static PolicyPattern Compile(string source, bool withVariables, bool withWildcards, bool ignoreCase = false)
         => new(source, Split(source, withVariables, withWildcards), ignoreCase);
 
-    /// <summary>True when the whole text fits. A variable whose value the request lacks, or has several of, fits nothing.</summary>
+    /// <summary>Matches the entire text. A pattern with an unresolved or multivalued variable never matches.</summary>
     public bool Matches(ReadOnlySpan<char> text, IConditionKeys keys)
     {
         if (!HasVariables)
@@ -50,7 +48,7 @@ internal sealed class PolicyPattern
         return Resolve(keys) is { } resolved && Glob.Matches(resolved.Text, resolved.IsWild, text, _ignoreCase);
     }
 
-    /// <summary>The text with its variables replaced; null when one has no value. For what is compared by meaning: numbers, dates, addresses.</summary>
+    /// <summary>Expands variables for numeric, date and address comparisons. Returns null if a variable cannot be resolved.</summary>
     public string? Expand(IConditionKeys keys)
         => HasVariables ? (Resolve(keys) is { } resolved ? new string(resolved.Text) : null) : new string(_fixedText);
 
@@ -90,7 +88,7 @@ internal sealed class PolicyPattern
                 var name = source[(at + 2)..end];
                 at = end;
 
-                // These three are how a policy writes the character itself.
+                // ${*}, ${?} and ${$} are escapes for the literal characters.
                 if (name is "*" or "?" or "$")
                 {
                     literal.Append(name);
@@ -132,6 +130,6 @@ internal sealed class PolicyPattern
         }
     }
 
-    /// <summary>A stretch of literal characters, one wildcard, or one variable.</summary>
+    /// <summary>A literal string, wildcard or variable within a pattern.</summary>
     private sealed record Piece(string Text, bool IsWild, string? Variable, string? Default);
 }

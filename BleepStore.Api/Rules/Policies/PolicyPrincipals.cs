@@ -2,22 +2,22 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>What kind of principal an entry of <c>Principal</c> names.</summary>
+/// <summary>The type of an entry in a <c>Principal</c> element.</summary>
 internal enum PrincipalKind
 {
-    /// <summary>Everybody, anonymous callers included.</summary>
+    /// <summary>All callers, including anonymous callers.</summary>
     Everybody,
 
-    /// <summary>An account: all of its principals, whose rights are still its own to give.</summary>
+    /// <summary>An account, which delegates access to its users and roles through identity policies.</summary>
     Account,
 
     /// <summary>One user, role, or session, by ARN.</summary>
     Arn,
 
-    /// <summary>One user or role by its unique id, with all of its sessions: what a saved policy keeps of an ARN.</summary>
+    /// <summary>A user or role and its sessions, identified by the unique ID recorded when the policy was saved.</summary>
     Identity,
 
-    /// <summary>A service of AWS, for which this server does the same work: <c>logging.s3.amazonaws.com</c> puts access logs.</summary>
+    /// <summary>An AWS service that this server acts as, such as <c>logging.s3.amazonaws.com</c> for access log delivery.</summary>
     Service,
 
     /// <summary>An identity provider.</summary>
@@ -25,32 +25,32 @@ internal enum PrincipalKind
 }
 
 /// <summary>One entry of a <c>Principal</c> or <c>NotPrincipal</c> element.</summary>
-/// <param name="Kind">What it names.</param>
-/// <param name="Name">The account's id, the ARN, the unique id, or the service; <c>*</c> for everybody.</param>
+/// <param name="Kind">The principal type.</param>
+/// <param name="Name">An account ID, ARN, unique ID, service name or <c>*</c>.</param>
 internal sealed record PolicyPrincipal(PrincipalKind Kind, string Name)
 {
-    /// <summary>True for an account by its canonical id, which can be looked up.</summary>
+    /// <summary>Whether the name is a canonical account ID, which can be resolved locally.</summary>
     public bool IsCanonicalId { get; init; }
 }
 
-/// <summary>How well a statement's principals fit a caller.</summary>
+/// <summary>How a statement's principals match a caller.</summary>
 internal enum PrincipalMatch
 {
     None,
 
-    /// <summary>Only through its account: the account's own policies decide whether the right reaches the caller.</summary>
+    /// <summary>Only the caller's account matches, so an identity policy must also allow access.</summary>
     ThroughAccount,
 
-    /// <summary>The caller itself, or everybody.</summary>
+    /// <summary>The caller matches directly or through a wildcard.</summary>
     Direct,
 }
 
 /// <summary>The <c>Principal</c> or <c>NotPrincipal</c> of a statement.</summary>
 /// <param name="IsNegated">True for <c>NotPrincipal</c>.</param>
-/// <param name="Entries">Who is named.</param>
+/// <param name="Entries">The listed principals.</param>
 internal sealed record PolicyPrincipals(bool IsNegated, ImmutableArray<PolicyPrincipal> Entries)
 {
-    /// <summary>How the statement fits the caller.</summary>
+    /// <summary>Returns the most specific match for the caller.</summary>
     public PrincipalMatch Match(PolicyCaller caller)
     {
         var best = PrincipalMatch.None;
@@ -60,7 +60,7 @@ internal sealed record PolicyPrincipals(bool IsNegated, ImmutableArray<PolicyPri
             best = match > best ? match : best;
         }
 
-        // To be left out by NotPrincipal one has to be named oneself: an account's entry spares its root alone, not its users.
+        // NotPrincipal exempts only direct matches. An account entry exempts the account root but not its users.
         return !IsNegated ? best : best == PrincipalMatch.Direct ? PrincipalMatch.None : PrincipalMatch.Direct;
     }
 
@@ -76,31 +76,31 @@ internal sealed record PolicyPrincipals(bool IsNegated, ImmutableArray<PolicyPri
     };
 }
 
-/// <summary>A caller as principals name it.</summary>
+/// <summary>The caller identifiers used to match policy principals.</summary>
 internal sealed record PolicyCaller
 {
-    /// <summary>Nobody in particular: only entries for everybody fit.</summary>
+    /// <summary>An anonymous caller, which matches only the wildcard principal.</summary>
     public static readonly PolicyCaller Anonymous = new();
 
-    /// <summary>Every id the caller's account is known by; empty for nobody.</summary>
+    /// <summary>All identifiers of the caller's account. Empty for anonymous callers.</summary>
     public ImmutableArray<string> AccountIds { get; init; } = [];
 
-    /// <summary>The caller's own ARN; empty for nobody.</summary>
+    /// <summary>The caller's ARN. Empty for anonymous callers.</summary>
     public string Arn { get; init; } = "";
 
-    /// <summary>ARN of the role or user whose rights a session has; null for all others.</summary>
+    /// <summary>The ARN of the role or user that issued the session, or null if the caller is not a session.</summary>
     public string? IssuerArn { get; init; }
 
-    /// <summary>Unique id of the user or role that the caller is, or whose rights its session has; null for roots and nobody.</summary>
+    /// <summary>The unique ID of the user, role or session issuer. Null for account roots and anonymous callers.</summary>
     public string? IdentityId { get; init; }
 
-    /// <summary>True for who acts with all rights of the account.</summary>
+    /// <summary>Whether the caller has the account's full permissions.</summary>
     public bool IsAccountRoot { get; init; }
 
-    /// <summary>The identity provider that vouched for the caller; null for all others.</summary>
+    /// <summary>The identity provider that authenticated the caller, if any.</summary>
     public string? FederatedProvider { get; init; }
 
-    /// <summary>Name of the service of AWS that the server acts as; null for all others.</summary>
+    /// <summary>The AWS service principal that the server is acting as, if any.</summary>
     public string? Service { get; init; }
 
     public bool IsOfAccount(string id) => AccountIds.Contains(id, StringComparer.Ordinal);

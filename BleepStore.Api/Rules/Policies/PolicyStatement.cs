@@ -2,21 +2,21 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>What a statement says of what it applies to.</summary>
+/// <summary>Whether a statement allows or denies access.</summary>
 internal enum PolicyEffect
 {
     Allow,
     Deny,
 }
 
-/// <summary>What a policy is asked: may this caller do this here, given all that the request says?</summary>
-/// <param name="Action">The action, <c>s3:GetObject</c>.</param>
-/// <param name="Resource">ARN of what it is done to.</param>
-/// <param name="Caller">Who asks.</param>
+/// <summary>The input to policy evaluation.</summary>
+/// <param name="Action">The action, such as <c>s3:GetObject</c>.</param>
+/// <param name="Resource">The resource ARN.</param>
+/// <param name="Caller">The principal making the request.</param>
 /// <param name="Keys">The request's condition keys.</param>
 internal sealed record PolicyQuestion(string Action, string Resource, PolicyCaller Caller, IConditionKeys Keys);
 
-/// <summary>A list of patterns, or everything but them.</summary>
+/// <summary>A list of action or resource patterns, optionally negated.</summary>
 /// <param name="IsNegated">True for <c>NotAction</c> and <c>NotResource</c>.</param>
 /// <param name="Patterns">The patterns.</param>
 internal sealed record PolicyPatterns(bool IsNegated, ImmutableArray<PolicyPattern> Patterns)
@@ -42,18 +42,18 @@ internal sealed record PolicyStatement
 
     public required PolicyEffect Effect { get; init; }
 
-    /// <summary>Whom it concerns; null in a policy that belongs to a principal.</summary>
+    /// <summary>The principals, or null in identity and session policies.</summary>
     public PolicyPrincipals? Principals { get; init; }
 
     public required PolicyPatterns Actions { get; init; }
 
-    /// <summary>What it concerns; null in a role's trust policy, which concerns the role.</summary>
+    /// <summary>The resources, or null in a trust policy, which applies to its role.</summary>
     public PolicyPatterns? Resources { get; init; }
 
-    /// <summary>All of them have to hold.</summary>
+    /// <summary>The conditions, all of which must be satisfied.</summary>
     public ImmutableArray<PolicyCondition> Conditions { get; init; } = [];
 
-    /// <summary>How the statement applies to a question; <see cref="PrincipalMatch.None"/> when it does not.</summary>
+    /// <summary>Matches the statement against a request. Returns <see cref="PrincipalMatch.None"/> if it does not apply.</summary>
     public PrincipalMatch Match(PolicyQuestion question)
     {
         if (!Actions.Matches(question.Action, question.Keys) || Resources?.Matches(question.Resource, question.Keys) == false)

@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>What a kind of policy may say, and the sentences that AWS refuses it with: S3's for a bucket's, IAM's for all others.</summary>
+/// <summary>Validates policy elements, using S3 error messages for bucket policies and IAM messages for other types.</summary>
 internal sealed class PolicyWords(PolicyKind kind)
 {
     private const string NoJsonSentence = "This policy contains invalid Json";
@@ -41,7 +41,7 @@ internal sealed class PolicyWords(PolicyKind kind)
         _ => Syntax(),
     };
 
-    /// <summary>Refuses what is no action at all.</summary>
+    /// <summary>Rejects actions that are invalid for this policy type.</summary>
     public void CheckAction(string text)
     {
         if (_isBucket)
@@ -63,7 +63,7 @@ internal sealed class PolicyWords(PolicyKind kind)
         }
     }
 
-    /// <summary>Refuses what is no resource at all; whether it is of the right bucket is not decided here.</summary>
+    /// <summary>Validates resource syntax. <see cref="BucketPolicyRules"/> checks that the resource belongs to the bucket.</summary>
     public void CheckResource(string text)
     {
         if (text == "*" || text.StartsWith("arn:", StringComparison.Ordinal))
@@ -74,7 +74,7 @@ internal sealed class PolicyWords(PolicyKind kind)
         throw new PolicyException(_isBucket ? "Policy has invalid resource" : $"Resource {text} must be in ARN format or \"*\".");
     }
 
-    /// <summary>Refuses keys that no request could ever have, so that a misspelt condition is not a wide open one.</summary>
+    /// <summary>Rejects invalid condition keys so that a typo cannot grant unintended access.</summary>
     public void CheckConditionKey(string normalized)
     {
         if (_isBucket && !ConditionKey.IsKnown(normalized))
@@ -88,7 +88,7 @@ internal sealed class PolicyWords(PolicyKind kind)
         }
     }
 
-    /// <summary>IAM wants statement ids of letters and digits, each once.</summary>
+    /// <summary>IAM requires statement IDs to be alphanumeric and unique.</summary>
     public void CheckSids(IEnumerable<string?> sids)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);

@@ -10,22 +10,21 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Keeps the users and roles that a saved policy names by their unique ids, as AWS does, so that whoever gets their name later has nothing of it:
-/// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_principal.html
+/// Binds the users and roles in a saved policy to their unique IDs, as AWS does, so that a new identity with the same name does not inherit access.
+/// See https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_principal.html
 /// </summary>
 internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountDirectory accounts)
 {
-    /// <summary>The policy as it is kept: beside each ARN of a user or role the unique id of whom it names now.</summary>
-    /// <param name="text">The document, which parses as <paramref name="policy"/>.</param>
-    /// <param name="policy">The document.</param>
-    /// <param name="cancellationToken">Ends the look-ups.</param>
-    /// <exception cref="PolicyException">It names an account that is not there, or a user or role that an account of this store does not have.</exception>
+    /// <summary>Returns the stored form of a policy, in which each user or role ARN is paired with its current unique ID.</summary>
+    /// <param name="text">The policy JSON.</param>
+    /// <param name="policy">The parsed form of <paramref name="text"/>.</param>
+    /// <exception cref="PolicyException">The policy references a local account, user or role that does not exist.</exception>
     public async ValueTask<string> BindAsync(string text, PolicyDocument policy, CancellationToken cancellationToken)
     {
         var bound = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var entry in policy.Statements.SelectMany(statement => statement.Principals?.Entries ?? []))
         {
-            // Twelve digits may be an account elsewhere; a canonical id is one of this store.
+            // A 12-digit account ID may be external, but a canonical ID must exist in this store.
             if (entry.Kind == PrincipalKind.Identity
                 || (entry.IsCanonicalId && await metadata.FindAccountAsync(entry.Name, cancellationToken) is null))
             {
@@ -35,7 +34,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
             if (entry.Kind == PrincipalKind.Arn && IdentityArn.TryParse(entry.Name) is { } arn
                 && await accounts.FindIdAsync(arn.Account, cancellationToken) is { } accountId)
             {
-                // What another store's account has cannot be known here.
+                // Only identities in local accounts can be verified.
                 var identity = await FindAsync(accountId, arn, cancellationToken) ?? throw Invalid(entry.Name);
                 bound[entry.Name] = Bound(identity.Id, entry.Name);
             }
@@ -44,7 +43,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
         return bound.Count == 0 ? text : Replace(text, name => bound.GetValueOrDefault(name));
     }
 
-    /// <summary>The policy as it is shown: ARNs for those who are there, the unique ids of those who are gone.</summary>
+    /// <summary>Returns the display form of a policy, with ARNs for existing principals and unique IDs for deleted principals.</summary>
     public async ValueTask<string> ShowAsync(string text, CancellationToken cancellationToken)
     {
         var shown = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -69,7 +68,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
         return shown.Count == 0 ? text : Replace(text, name => shown.GetValueOrDefault(name));
     }
 
-    /// <summary>Unique id and ARN of a kept principal; null for any other.</summary>
+    /// <summary>Splits a bound principal into its unique ID and ARN. Returns null if it is not bound.</summary>
     public static (string Id, string Arn)? TrySplit(string name)
         => BoundName().Match(name) is { Success: true } match ? (match.Groups["id"].Value, match.Groups["arn"].Value) : null;
 
@@ -85,7 +84,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
 
     private static PolicyException Invalid(string name) => new("Invalid principal in policy", $"\"AWS\" : \"{name}\"");
 
-    /// <summary>The document with some of its principals written otherwise; all else stays byte for byte.</summary>
+    /// <summary>Replaces principals in a policy, preserving the rest of the document byte for byte.</summary>
     private static string Replace(string text, Func<string, string?> other)
     {
         var bytes = Encoding.UTF8.GetBytes(text);

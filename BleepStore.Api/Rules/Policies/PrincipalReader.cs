@@ -8,8 +8,8 @@ namespace BleepStore.Api.Rules.Policies;
 /// <summary>Reads <c>Principal</c> and <c>NotPrincipal</c>: https://docs.aws.amazon.com/AmazonS3/latest/userguide/s3-bucket-user-policy-specifying-principal-intro.html</summary>
 internal static partial class PrincipalReader
 {
-    /// <summary>The principals of a statement; null where its kind of policy names none.</summary>
-    /// <exception cref="PolicyException">They are missing, too many, or name nobody that could exist.</exception>
+    /// <summary>Parses a statement's principals. Returns null for identity and session policies.</summary>
+    /// <exception cref="PolicyException">The principal element is missing, duplicated, not allowed or malformed.</exception>
     public static PolicyPrincipals? Read(JsonElement statement, PolicyWords words)
     {
         var hasPlain = statement.TryGetProperty("Principal", out var plain);

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Whether a bucket's policy is open to the public as AWS defines it: unless proven to grant to fixed principals or addresses alone, it is.
+/// Determines whether a bucket policy is public. As in AWS, it is public unless it grants access only to fixed principals or addresses. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/access-control-block-public-access.html#access-control-block-public-access-policy-status
 /// </summary>
 internal static class PublicPolicy
@@ -11,7 +11,7 @@ internal static class PublicPolicy
     private const int WidestIpv4Prefix = 8;
     private const int WidestIpv6Prefix = 32;
 
-    /// <summary>Keys that bind a grant to whom they name, when they name somebody fixed.</summary>
+    /// <summary>Condition keys that make a statement non-public when they have fixed values.</summary>
     private static readonly ImmutableArray<string> BindingKeys =
     [
         "aws:principalaccount", "aws:principalarn", "aws:principalorgid", "aws:principalorgpaths", "aws:sourceaccount", "aws:sourcearn",
@@ -19,7 +19,7 @@ internal static class PublicPolicy
         "s3:x-amz-server-side-encryption-aws-kms-key-id",
     ];
 
-    /// <summary>True when some statement allows everybody something, bound by no condition that AWS counts.</summary>
+    /// <summary>Checks whether any statement allows all principals without a restricting condition that AWS recognizes.</summary>
     public static bool IsPublic(PolicyDocument document) => document.Statements.Any(IsPublic);
 
     private static bool IsPublic(PolicyStatement statement)
@@ -28,7 +28,7 @@ internal static class PublicPolicy
             && (principals.IsNegated || principals.Entries.Any(entry => entry.Kind == PrincipalKind.Everybody))
             && !statement.Conditions.Any(Binds);
 
-    // A condition that an absent key fulfils binds nobody, nor does one that says who it is not.
+    // Negated conditions and conditions satisfied by an absent key do not count as restrictions.
     private static bool Binds(PolicyCondition condition)
     {
         var op = condition.Operator;
@@ -53,7 +53,7 @@ internal static class PublicPolicy
 
     private static bool IsFixed(string key, ConditionValue value) => key switch
     {
-        // An access point may be any, so long as its account is one.
+        // The access point name may contain wildcards as long as the account is fixed.
         "s3:dataaccesspointarn" or "aws:sourcearn" or "aws:principalarn" => value.Source.Split(':') is [_, _, _, _, { Length: > 0 } account, ..]
             && !account.AsSpan().ContainsAny('*', '?', '$') && (key != "aws:sourcearn" || value.IsFixed),
         "aws:userid" => value.IsFixed || (value.Source.EndsWith(":*", StringComparison.Ordinal) && !value.Source[..^2].AsSpan().ContainsAny('*', '?', '$')),

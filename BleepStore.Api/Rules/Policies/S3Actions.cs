@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>What an action of S3 is done to.</summary>
+/// <summary>The resource types to which an S3 action applies.</summary>
 [Flags]
 internal enum ActionTarget
 {
@@ -12,7 +12,7 @@ internal enum ActionTarget
 }
 
 /// <summary>
-/// The actions that policies can name, with what they apply to:
+/// The S3 policy actions and their resource types. See
 /// https://docs.aws.amazon.com/service-authorization/latest/reference/list_amazons3.html#amazons3-actions-as-permissions
 /// </summary>
 internal static class S3Actions
@@ -43,7 +43,7 @@ internal static class S3Actions
         "PutReplicationConfiguration", "UpdateBucketMetadataInventoryTableConfiguration", "UpdateBucketMetadataJournalTableConfiguration",
     ];
 
-    // They are done to an account or to what is no bucket: a bucket's policy can name them and never means anything by it.
+    // These actions apply to accounts or non-bucket resources and have no effect in a bucket policy.
     private static readonly string[] OfAccounts =
     [
         "CreateAccessPoint", "CreateJob", "DeleteAccessPoint", "GetAccountPublicAccessBlock", "ListAccessPoints", "ListAllMyBuckets", "ListJobs",
@@ -59,7 +59,7 @@ internal static class S3Actions
     /// <summary>All actions by full name, <c>s3:GetObject</c>.</summary>
     public static IReadOnlyDictionary<string, ActionTarget> All => Targets;
 
-    /// <summary>What the actions that fit a pattern are done to; null when none fits.</summary>
+    /// <summary>Returns the resource types of all actions that match a pattern, or null if none match.</summary>
     public static ActionTarget? TargetsOf(PolicyPattern pattern)
     {
         ActionTarget? targets = null;
