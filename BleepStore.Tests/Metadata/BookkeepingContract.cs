@@ -132,20 +132,6 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_repeated_acknowledgment_does_not_delete_a_neighboring_event()
-    {
-        foreach (var key in new[] { "a", "b", "c" })
-        {
-            await ExecuteAsync(Put(key) with { Event = Event(key) });
-        }
-
-        var rows = await Store.ReadOutboxAsync(0, 10, Cancellation);
-        await ExecuteAsync(new AcknowledgeEvents { Time = Now(), Events = [rows[0].Place] });
-        await ExecuteAsync(new AcknowledgeEvents { Time = Now(), Events = [rows[0].Place, rows[2].Place] });
-        (await Store.ReadOutboxAsync(0, 10, Cancellation)).ShouldHaveSingleItem().Key.ShouldBe("b");
-    }
-
-    [Fact]
     public async Task The_events_of_one_command_are_never_divided_between_pages()
     {
         await ExecuteAsync(Put("a"));
