@@ -4,42 +4,43 @@ using Microsoft.Extensions.Configuration;
 namespace BleepStore.AppHost;
 
 /// <summary>
-/// What arguments and variables say about the graph, checked before anything starts. <c>--s3:port 9100</c> and <c>S3__PORT=9100</c> are the same.
+/// AppHost settings from arguments and environment variables, validated before startup. <c>--s3:port 9100</c> and <c>S3__PORT=9100</c> are
+/// equivalent.
 /// </summary>
 internal sealed record HostSettings
 {
     private const int StandardDashboardPort = 15000;
     private const int MaxShutdownSeconds = 3600;
 
-    /// <summary>Name of the graph to run.</summary>
+    /// <summary>The name of the profile to run.</summary>
     public string Profile { get; private init; } = "embedded";
 
-    /// <summary>Port of S3, free when the settings were read.</summary>
+    /// <summary>The S3 port, which was free when the settings were read.</summary>
     public int S3Port { get; private init; }
 
-    /// <summary>Port of the admin API; null when the user switched it off.</summary>
+    /// <summary>The admin API port, or null if the admin API is disabled.</summary>
     public int? AdminPort { get; private init; }
 
-    /// <summary>Port of the first machine of a cluster, for the others; each takes three, and the next begins ten further on.</summary>
+    /// <summary>The first node's cluster port. Each node uses three ports, and the nodes' base ports are ten apart.</summary>
     public int ClusterPort { get; private init; }
 
-    /// <summary>Port of the dashboard; null for none.</summary>
+    /// <summary>The dashboard port, or null if the dashboard is disabled.</summary>
     public int? DashboardPort { get; private init; }
 
-    /// <summary>How long requests in flight may take when the graph stops; null leaves it to the server.</summary>
+    /// <summary>How long to wait for in-flight requests at shutdown, or null for the server's own setting.</summary>
     public TimeSpan? ShutdownTimeout { get; private init; }
 
-    /// <summary>Where the data is to lie, absolute; null when nobody said.</summary>
+    /// <summary>The absolute path of the data directory, or null if not specified.</summary>
     public string? DataDirectory { get; private init; }
 
-    /// <summary>Whether brokers run as containers; null to find out whether an engine is there.</summary>
+    /// <summary>Whether dependencies run as containers, or null to detect a container runtime.</summary>
     public bool? Containers { get; private init; }
 
-    /// <summary>True when the graph is written into a manifest, not run.</summary>
+    /// <summary>Whether the AppHost is publishing a manifest instead of running.</summary>
     public bool IsPublishing { get; private init; }
 
-    /// <summary>Reads and checks all settings, and finds the free ports that they ask for.</summary>
-    /// <exception cref="SettingException">A value is wrong, or a port is taken.</exception>
+    /// <summary>Reads and validates the settings, and selects free ports where requested.</summary>
+    /// <exception cref="SettingException">A value is invalid or a port is in use.</exception>
     public static HostSettings Read(string[] args)
     {
         var configuration = new ConfigurationBuilder().AddEnvironmentVariables().AddCommandLine(Pair(args)).Build();
@@ -65,19 +66,19 @@ internal sealed record HostSettings
             };
     }
 
-    /// <summary>The same for one more server.</summary>
+    /// <summary>Returns a copy with free ports, for an additional server.</summary>
     public HostSettings WithFreePorts() => this with { S3Port = LoopbackPort.Claim(0, "s3:port"), AdminPort = AdminPort is null ? null : LoopbackPort.Claim(0, "admin:port") };
 
-    /// <summary>The same with data elsewhere.</summary>
+    /// <summary>Returns a copy with a different data directory.</summary>
     public HostSettings In(string directory) => this with { DataDirectory = directory };
 
-    /// <summary>The same for Aspire: without a launch profile too, the dashboard speaks plain HTTP on loopback and asks for no token.</summary>
+    /// <summary>Creates the Aspire options. The dashboard uses plain HTTP on loopback and requires no token, even without a launch profile.</summary>
     public DistributedApplicationOptions ToOptions(string[] args)
     {
         List<string> all = [.. Pair(args), "--DcpPublisher:WaitForResourceCleanup=true"];
         if (DashboardPort is { } port)
         {
-            // What the user's own variables say of the dashboard stands.
+            // The user's environment variables override these defaults.
             string[] standard =
             [
                 "ASPIRE_DASHBOARD_UNSECURED_ALLOW_ANONYMOUS=true",
@@ -87,7 +88,7 @@ internal sealed record HostSettings
             ];
             all.Add(string.Create(CultureInfo.InvariantCulture, $"--ASPNETCORE_URLS=http://localhost:{port}"));
 
-            // The dashboard warns that others can send it telemetry; it hears loopback alone, and reads this from its own environment.
+            // The dashboard listens only on loopback, so suppress its unsecured telemetry warning. It reads this setting from the environment.
             Environment.SetEnvironmentVariable("DASHBOARD__OTLP__SUPPRESSUNSECUREDTELEMETRYMESSAGE", "true");
             all.AddRange(standard.Where(setting => Environment.GetEnvironmentVariable(setting.Split('=')[0]) is null).Select(setting => "--" + setting));
         }
@@ -105,16 +106,16 @@ internal sealed record HostSettings
         };
     }
 
-    /// <summary>A switch without a value would swallow the next argument.</summary>
+    /// <summary>Gives <c>--no-dashboard</c> an explicit value so that it does not consume the next argument.</summary>
     private static string[] Pair(string[] args) => [.. args.Select(argument => argument == "--no-dashboard" ? "--no-dashboard=true" : argument)];
 
     private static bool? ReadSwitch(string? text, string setting)
-        => text is null ? null : bool.TryParse(text, out var value) ? value : throw new SettingException($"{setting} is '{text}'; allowed: true or false.");
+        => text is null ? null : bool.TryParse(text, out var value) ? value : throw new SettingException($"Invalid value '{text}' for {setting}. Use true or false.");
 
     private static int ReadPort(IConfiguration configuration, string setting, string serversOwn, string standard)
         => LoopbackPort.Claim(LoopbackPort.Parse(configuration[setting] ?? configuration[serversOwn] ?? standard, setting), setting);
 
-    /// <summary>A second graph beside the first gets a free port, unless it asked for this one.</summary>
+    /// <summary>Falls back to a free port if no port was specified and the default is in use.</summary>
     private static int ReadDashboardPort(string? wanted)
         => wanted is null
             ? LoopbackPort.Find(StandardDashboardPort) ?? LoopbackPort.Claim(0, "dashboard:port")
@@ -123,5 +124,5 @@ internal sealed record HostSettings
     private static TimeSpan? ReadShutdownTimeout(string? seconds)
         => seconds is null ? null
             : int.TryParse(seconds, CultureInfo.InvariantCulture, out var number) && number is >= 0 and <= MaxShutdownSeconds ? TimeSpan.FromSeconds(number)
-            : throw new SettingException($"shutdown:seconds is '{seconds}'; allowed: 0 to {MaxShutdownSeconds}.");
+            : throw new SettingException($"Invalid value '{seconds}' for shutdown:seconds. Use a number from 0 to {MaxShutdownSeconds}.");
 }

@@ -4,25 +4,23 @@ using System.Net.Sockets;
 
 namespace BleepStore.AppHost;
 
-/// <summary>
-/// Finds ports before anything starts. On a taken one the foreign server would answer the health check, and the dashboard would link to it.
-/// </summary>
+/// <summary>Checks ports before startup. If a port were in use, the health check and dashboard links would reach an unrelated server.</summary>
 internal static class LoopbackPort
 {
-    /// <summary>Reads a port, 0 to 65535.</summary>
-    /// <exception cref="SettingException">It is none.</exception>
+    /// <summary>Parses a port number from 0 to 65535.</summary>
+    /// <exception cref="SettingException">The text is not a valid port number.</exception>
     public static int Parse(string text, string setting)
         => ushort.TryParse(text, CultureInfo.InvariantCulture, out var port)
             ? port
-            : throw new SettingException($"{setting} is '{text}'; allowed: 0 to 65535.");
+            : throw new SettingException($"Invalid value '{text}' for {setting}. Use a port from 0 to 65535.");
 
-    /// <summary>The port itself, or any free one for 0.</summary>
-    /// <exception cref="SettingException">Another process listens there.</exception>
+    /// <summary>Returns the port if it is available. Port 0 selects a free port.</summary>
+    /// <exception cref="SettingException">The port is unavailable.</exception>
     public static int Claim(int port, string setting)
         => Find(port) ?? throw new SettingException(
-            $"Port {port} is taken by another process; choose another with --{setting} N, or 0 for a free one.", SettingException.TakenPort);
+            $"Port {port} is already in use. Choose another with --{setting} N, or use 0 to select a free port.", SettingException.TakenPort);
 
-    /// <summary>The port itself, or any free one for 0; null where another process listens.</summary>
+    /// <summary>Returns the port, or null if it is in use. Port 0 selects a free port.</summary>
     public static int? Find(int port)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -38,7 +36,7 @@ internal static class LoopbackPort
         }
         catch (SocketException e)
         {
-            throw new SettingException($"Port {port} cannot be used: {e.Message}", SettingException.TakenPort);
+            throw new SettingException($"Failed to bind port {port}: {e.Message}", SettingException.TakenPort);
         }
     }
 }

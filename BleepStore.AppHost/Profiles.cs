@@ -5,17 +5,17 @@ using BleepStore.AppHost.Store;
 
 namespace BleepStore.AppHost;
 
-/// <summary>Adds the resources of a profile to the graph.</summary>
+/// <summary>Adds a profile's resources to the application model.</summary>
 internal delegate void Profile(IDistributedApplicationBuilder builder, HostSettings settings);
 
-/// <summary>The graphs that <c>--profile</c> chooses from, one method each.</summary>
+/// <summary>The deployment profiles available through <c>--profile</c>.</summary>
 internal static class Profiles
 {
     private const string Store = "bleepstore";
     private const string Names = "embedded, events, gateway, clouds, cluster, full";
 
-    /// <summary>The profile of this name.</summary>
-    /// <exception cref="SettingException">There is none.</exception>
+    /// <summary>Looks up a profile by name.</summary>
+    /// <exception cref="SettingException">The profile is unknown.</exception>
     public static Profile Find(string name) => name switch
     {
         "embedded" => AddEmbedded,
@@ -24,18 +24,18 @@ internal static class Profiles
         "clouds" => static (builder, settings) => builder.AddClouds(settings, Store),
         "cluster" => static (builder, settings) => builder.AddCluster(settings),
         "full" => AddFull,
-        _ => throw new SettingException($"There is no profile '{name}'; there are: {Names}."),
+        _ => throw new SettingException($"Unknown profile '{name}'. Available profiles: {Names}."),
     };
 
-    /// <summary>One server that keeps metadata in SQLite and bytes in local files, and depends on nothing.</summary>
+    /// <summary>Adds a standalone server with SQLite metadata and local object storage.</summary>
     private static void AddEmbedded(IDistributedApplicationBuilder builder, HostSettings settings)
         => builder.AddStore(Store, settings);
 
-    /// <summary>The same server, with the brokers that it tells of events.</summary>
+    /// <summary>Adds a standalone server that publishes events to message brokers.</summary>
     private static void AddEvents(IDistributedApplicationBuilder builder, HostSettings settings)
         => builder.AddStore(Store, settings).Tell(builder.AddBrokers(settings));
 
-    /// <summary>The graphs of all others in one: a cluster that tells brokers, and beside it the servers over databases and storage that are not theirs.</summary>
+    /// <summary>Combines the other profiles: a cluster with message brokers, the gateways and the cloud-backed servers.</summary>
     private static void AddFull(IDistributedApplicationBuilder builder, HostSettings settings)
     {
         var brokers = builder.AddBrokers(settings);

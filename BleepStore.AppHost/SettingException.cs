@@ -1,6 +1,6 @@
 namespace BleepStore.AppHost;
 
-/// <summary>A setting that the graph cannot be started with, in words for whoever set it.</summary>
+/// <summary>Thrown when a setting prevents startup. The message is shown to the user.</summary>
 internal sealed class SettingException(string message, int exitCode = SettingException.WrongValue) : Exception(message)
 {
     public const int WrongValue = 2;

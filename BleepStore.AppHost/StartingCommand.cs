@@ -3,12 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.AppHost;
 
-/// <summary>
-/// Finds the <c>dotnet run</c> that started this process, so that Aspire can stop the graph with it: SIGKILL of that command reaches nobody else.
-/// </summary>
+/// <summary>Finds the parent <c>dotnet run</c> process so that Aspire can shut down when it exits. SIGKILL is not forwarded to child processes.</summary>
 internal static partial class StartingCommand
 {
-    /// <summary>Its process id; null for a shell or a service manager, which may end before the graph.</summary>
+    /// <summary>Returns the parent process ID, or null if the parent is a shell or service manager, which may exit before the AppHost.</summary>
     public static int? FindProcessId()
     {
         if (OperatingSystem.IsWindows())

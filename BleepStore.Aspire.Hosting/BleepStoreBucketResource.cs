@@ -1,19 +1,19 @@
 namespace Aspire.Hosting.ApplicationModel;
 
-/// <summary>A bucket that is there as soon as its store is.</summary>
+/// <summary>A bucket that is created when its server starts.</summary>
 /// <param name="name">The name of the resource.</param>
 /// <param name="bucketName">The name of the bucket.</param>
-/// <param name="parent">The store.</param>
+/// <param name="parent">The server that hosts the bucket.</param>
 public sealed class BleepStoreBucketResource(string name, string bucketName, BleepStoreResource parent)
     : Resource(name), IResourceWithParent<BleepStoreResource>, IResourceWithConnectionString
 {
     /// <summary>The name of the bucket.</summary>
     public string BucketName { get; } = bucketName;
 
-    /// <summary>The store.</summary>
+    /// <summary>The server that hosts the bucket.</summary>
     public BleepStoreResource Parent { get; } = parent;
 
-    /// <summary>That of the store, and <c>Bucket=…</c></summary>
+    /// <summary>The server's connection string with <c>Bucket=…</c> appended.</summary>
     public ReferenceExpression ConnectionStringExpression => ReferenceExpression.Create($"{Parent};Bucket={BucketName}");
 
     IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties()

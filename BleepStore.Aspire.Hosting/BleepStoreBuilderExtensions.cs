@@ -5,19 +5,19 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Aspire.Hosting;
 
-/// <summary>Adds BleepStore servers and their buckets to a graph.</summary>
+/// <summary>Extension methods for adding BleepStore servers and buckets to the application model.</summary>
 public static class BleepStoreBuilderExtensions
 {
     private const string Image = "bleepstore";
     private const int S3Port = 9000;
     private const int AdminPort = 9001;
 
-    /// <summary>Adds a server that keeps all in memory, unless it is given a place for its data.</summary>
-    /// <param name="builder">The graph.</param>
-    /// <param name="name">The name of the resource, and of its connection string.</param>
-    /// <param name="accessKey">Access key of the root account; <c>bleepstore</c> when omitted.</param>
-    /// <param name="secretKey">Its secret; made at the first run and kept in the AppHost's user secrets when omitted.</param>
-    /// <param name="port">The port of S3; a free one when omitted.</param>
+    /// <summary>Adds a BleepStore server. Data is stored in memory unless a data volume or bind mount is configured.</summary>
+    /// <param name="builder">The distributed application builder.</param>
+    /// <param name="name">The resource name, also used as the connection string name.</param>
+    /// <param name="accessKey">The root access key. Defaults to <c>bleepstore</c>.</param>
+    /// <param name="secretKey">The root secret key. By default, a key is generated on the first run and saved in the AppHost's user secrets.</param>
+    /// <param name="port">The S3 port. Defaults to a free port.</param>
     public static IResourceBuilder<BleepStoreResource> AddBleepStore(
         this IDistributedApplicationBuilder builder,
         [ResourceName] string name,
@@ -42,9 +42,9 @@ public static class BleepStoreBuilderExtensions
             .WithCreateBucketCommand();
     }
 
-    /// <summary>Serves the admin API too, and lets the dashboard start a check of all bytes.</summary>
-    /// <param name="builder">The store.</param>
-    /// <param name="port">Its port; a free one when omitted.</param>
+    /// <summary>Enables the admin API and adds a dashboard command that verifies object data.</summary>
+    /// <param name="builder">The server resource builder.</param>
+    /// <param name="port">The admin API port. Defaults to a free port.</param>
     public static IResourceBuilder<BleepStoreResource> WithAdminApi(this IResourceBuilder<BleepStoreResource> builder, int? port = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -54,10 +54,10 @@ public static class BleepStoreBuilderExtensions
             .WithScrubCommand();
     }
 
-    /// <summary>Adds a bucket, which the server makes when it starts.</summary>
-    /// <param name="builder">The store.</param>
-    /// <param name="name">The name of the resource, and of its connection string.</param>
-    /// <param name="bucketName">The name of the bucket; that of the resource when omitted.</param>
+    /// <summary>Adds a bucket that the server creates at startup.</summary>
+    /// <param name="builder">The server resource builder.</param>
+    /// <param name="name">The resource name, also used as the connection string name.</param>
+    /// <param name="bucketName">The bucket name. Defaults to the resource name.</param>
     public static IResourceBuilder<BleepStoreBucketResource> AddBucket(
         this IResourceBuilder<BleepStoreResource> builder, [ResourceName] string name, string? bucketName = null)
     {
@@ -66,16 +66,16 @@ public static class BleepStoreBuilderExtensions
         var bucket = new BleepStoreBucketResource(name, bucketName ?? name, builder.Resource);
         builder.Resource.Buckets.Add(bucket.BucketName);
 
-        // Aspire hands down the states of containers alone.
+        // Aspire propagates state to child resources only for containers.
         builder
             .OnResourceReady((_, ready, _) => TellStateAsync(ready.Services, bucket, KnownResourceStates.Running))
             .OnResourceStopped((_, stopped, _) => TellStateAsync(stopped.Services, bucket, KnownResourceStates.Exited));
         return builder.ApplicationBuilder.AddResource(bucket).WithIconName("Folder");
     }
 
-    /// <summary>Changes the container that is published, e.g. its image. Does nothing when the graph runs.</summary>
-    /// <param name="builder">The store.</param>
-    /// <param name="configure">Changes it.</param>
+    /// <summary>Configures the published container, for example to change its image. Has no effect in run mode.</summary>
+    /// <param name="builder">The server resource builder.</param>
+    /// <param name="configure">A callback that configures the container.</param>
     public static IResourceBuilder<BleepStoreResource> PublishAsContainer(
         this IResourceBuilder<BleepStoreResource> builder, Action<IResourceBuilder<ContainerResource>> configure)
     {
@@ -109,7 +109,7 @@ public static class BleepStoreBuilderExtensions
         return builder
             .WithHttpEndpoint(isPublished ? null : port, isPublished ? targetPort : null, name, $"BLEEPSTORE__SERVER__{(name == BleepStoreResource.S3EndpointName ? "PORT" : "ADMIN_PORT")}")
 
-            // AWS clients put the bucket into the host's name, but not into an address: that needs no setting of theirs.
+            // AWS clients automatically use path-style addressing when the host is an IP address.
             .WithEndpoint(name, endpoint => endpoint.TargetHost = "127.0.0.1");
     }
 
@@ -129,7 +129,7 @@ public static class BleepStoreBuilderExtensions
 
         if (context.ExecutionContext.IsPublishMode)
         {
-            // Behind the platform's ingress a listener on loopback would never be reached.
+            // The platform's ingress cannot reach a loopback listener.
             variables["BLEEPSTORE__SERVER__HOST"] = "0.0.0.0";
             variables["BLEEPSTORE__SERVER__ADMIN_HOST"] = "0.0.0.0";
         }
@@ -139,7 +139,7 @@ public static class BleepStoreBuilderExtensions
             variables["BLEEPSTORE__DATA"] = directory;
             if (context.ExecutionContext.IsRunMode)
             {
-                // The process inherits the AppHost's variables, and these could contradict it.
+                // Clear inherited environment variables that could conflict with the data directory.
                 variables["BLEEPSTORE__METADATA__SQLITE__PATH"] = "";
                 variables["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = "";
             }

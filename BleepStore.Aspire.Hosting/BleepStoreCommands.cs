@@ -7,7 +7,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Aspire.Hosting;
 
-/// <summary>What the dashboard can ask of a running store, as its root credential.</summary>
+/// <summary>Dashboard commands for a running server. Requests are signed with the root credentials.</summary>
 internal static class BleepStoreCommands
 {
     private const string UnsignedPayload = "UNSIGNED-PAYLOAD";
@@ -20,7 +20,7 @@ internal static class BleepStoreCommands
             context =>
             {
                 var name = context.Arguments["name"].Value?.Trim() ?? "";
-                return SendAsync(store.Resource, store.Resource.PrimaryEndpoint, HttpMethod.Put, "/" + Uri.EscapeDataString(name), $"There is a bucket '{name}' now.", context);
+                return SendAsync(store.Resource, store.Resource.PrimaryEndpoint, HttpMethod.Put, "/" + Uri.EscapeDataString(name), $"Created bucket '{name}'.", context);
             },
             new()
             {
@@ -34,12 +34,12 @@ internal static class BleepStoreCommands
     public static IResourceBuilder<BleepStoreResource> WithScrubCommand(this IResourceBuilder<BleepStoreResource> store)
         => store.WithCommand(
             "scrub",
-            "Verify all bytes",
+            "Verify object data",
             context => SendAsync(
-                store.Resource, store.GetEndpoint(BleepStoreResource.AdminEndpointName), HttpMethod.Post, "/admin/scrub", "The scrub runs; the log tells its end, /metrics how far it is.", context),
+                store.Resource, store.GetEndpoint(BleepStoreResource.AdminEndpointName), HttpMethod.Post, "/admin/scrub", "Scrub started. See /metrics for progress and the log for the result.", context),
             new()
             {
-                Description = "Starts a scrub: reads and verifies the bytes of all objects.",
+                Description = "Starts a scrub, which reads and verifies all object data.",
                 IconName = "ShieldCheckmark",
                 UpdateState = WhenHealthy,
             });
@@ -62,7 +62,7 @@ internal static class BleepStoreCommands
         }
         catch (HttpRequestException e)
         {
-            return CommandResults.Failure($"The store does not answer: {e.Message}");
+            return CommandResults.Failure($"Failed to reach the server: {e.Message}");
         }
     }
 
@@ -85,7 +85,7 @@ internal static class BleepStoreCommands
         request.Headers.TryAddWithoutValidation("Authorization", signature.ForAuthorizationHeader);
     }
 
-    /// <summary>The words of an S3 error; the admin API's answer as it is.</summary>
+    /// <summary>Extracts the message from an S3 error. Admin API responses are returned unchanged.</summary>
     private static string MessageOf(string answer)
     {
         try

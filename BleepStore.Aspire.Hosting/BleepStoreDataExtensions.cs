@@ -2,14 +2,14 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace Aspire.Hosting;
 
-/// <summary>Says where a store keeps its data from one run to the next.</summary>
+/// <summary>Extension methods for persisting a server's data between runs.</summary>
 public static class BleepStoreDataExtensions
 {
     private const string ContainerDirectory = "/app/data";
 
-    /// <summary>Keeps the data in a volume: a folder of this user when the graph runs, a volume of the container where it is published.</summary>
-    /// <param name="builder">The store.</param>
-    /// <param name="name">The volume's name; made of those of AppHost and resource when omitted.</param>
+    /// <summary>Stores data in a per-user directory in run mode, or in a container volume when published.</summary>
+    /// <param name="builder">The server resource builder.</param>
+    /// <param name="name">The volume name. Defaults to a name derived from the AppHost and resource names.</param>
     public static IResourceBuilder<BleepStoreResource> WithDataVolume(this IResourceBuilder<BleepStoreResource> builder, string? name = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -19,9 +19,9 @@ public static class BleepStoreDataExtensions
             container => container.WithVolume(name, ContainerDirectory));
     }
 
-    /// <summary>Keeps the data in a folder of this machine.</summary>
-    /// <param name="builder">The store.</param>
-    /// <param name="source">The folder; a relative one starts at the AppHost's project.</param>
+    /// <summary>Stores data in a directory on the host.</summary>
+    /// <param name="builder">The server resource builder.</param>
+    /// <param name="source">The directory. A relative path is resolved against the AppHost project directory.</param>
     public static IResourceBuilder<BleepStoreResource> WithDataBindMount(this IResourceBuilder<BleepStoreResource> builder, string source)
     {
         ArgumentNullException.ThrowIfNull(builder);

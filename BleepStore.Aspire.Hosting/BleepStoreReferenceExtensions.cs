@@ -2,15 +2,15 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace Aspire.Hosting;
 
-/// <summary>Gives the projects of a graph what they need to use a store.</summary>
+/// <summary>Extension methods for connecting resources to a BleepStore server.</summary>
 public static class BleepStoreReferenceExtensions
 {
     /// <summary>
-    /// Gives the connection string, and the variables by which every AWS SDK and the AWS CLI find address and keys without any setting.
+    /// Injects the server's connection string and the standard endpoint, credential and region environment variables for the AWS SDKs and CLI.
     /// </summary>
-    /// <param name="builder">The resource that uses the store.</param>
-    /// <param name="source">The store.</param>
-    /// <param name="connectionName">The name of the connection string; that of the store when omitted.</param>
+    /// <param name="builder">The resource that uses the server.</param>
+    /// <param name="source">The server to reference.</param>
+    /// <param name="connectionName">The connection string name. Defaults to the server's resource name.</param>
     public static IResourceBuilder<TDestination> WithReference<TDestination>(
         this IResourceBuilder<TDestination> builder, IResourceBuilder<BleepStoreResource> source, string? connectionName = null)
         where TDestination : IResourceWithEnvironment
@@ -19,10 +19,10 @@ public static class BleepStoreReferenceExtensions
         return builder.WithConnection(source, connectionName, source.Resource);
     }
 
-    /// <summary>The same for a bucket, whose name is in the connection string.</summary>
+    /// <summary>Injects the standard AWS environment variables and a connection string that includes the bucket name.</summary>
     /// <param name="builder">The resource that uses the bucket.</param>
     /// <param name="source">The bucket.</param>
-    /// <param name="connectionName">The name of the connection string; that of the bucket when omitted.</param>
+    /// <param name="connectionName">The connection string name. Defaults to the bucket's resource name.</param>
     public static IResourceBuilder<TDestination> WithReference<TDestination>(
         this IResourceBuilder<TDestination> builder, IResourceBuilder<BleepStoreBucketResource> source, string? connectionName = null)
         where TDestination : IResourceWithEnvironment

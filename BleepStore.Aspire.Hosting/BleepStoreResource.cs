@@ -1,18 +1,18 @@
 namespace Aspire.Hosting.ApplicationModel;
 
-/// <summary>A BleepStore server: a process of this machine when the graph runs, a container where it is published.</summary>
+/// <summary>A BleepStore server. It runs as a local process and is published as a container.</summary>
 public sealed class BleepStoreResource : ExecutableResource, IResourceWithConnectionString
 {
     internal const string S3EndpointName = "s3";
     internal const string AdminEndpointName = "admin";
     internal const string DefaultAccessKey = "bleepstore";
 
-    /// <summary>A store that is not yet in a graph; <c>AddBleepStore</c> makes one that is.</summary>
+    /// <summary>Creates the resource without adding it to the application model. Use <c>AddBleepStore</c> to do both.</summary>
     /// <param name="name">The name of the resource.</param>
     /// <param name="command">The program that runs the server.</param>
-    /// <param name="workingDirectory">Where it runs, and finds its <c>bleepstore.yaml</c>.</param>
-    /// <param name="accessKey">Access key of the root account; null for <c>bleepstore</c>.</param>
-    /// <param name="secretKey">Its secret.</param>
+    /// <param name="workingDirectory">The working directory, where the server looks for <c>bleepstore.yaml</c>.</param>
+    /// <param name="accessKey">The root access key, or null to use <c>bleepstore</c>.</param>
+    /// <param name="secretKey">The root secret key.</param>
     public BleepStoreResource(string name, string command, string workingDirectory, ParameterResource? accessKey, ParameterResource secretKey)
         : base(name, command, workingDirectory)
     {
@@ -21,33 +21,33 @@ public sealed class BleepStoreResource : ExecutableResource, IResourceWithConnec
         PrimaryEndpoint = new(this, S3EndpointName);
     }
 
-    /// <summary>Where S3 is served, and IAM and STS with it.</summary>
+    /// <summary>The endpoint for the S3, IAM and STS APIs.</summary>
     public EndpointReference PrimaryEndpoint { get; }
 
-    /// <summary>The parameter with the access key of the root account; null for the default.</summary>
+    /// <summary>The root access key parameter, or null if the default key is used.</summary>
     public ParameterResource? AccessKeyParameter { get; }
 
-    /// <summary>The parameter with the secret of the root account.</summary>
+    /// <summary>The root secret key parameter.</summary>
     public ParameterResource SecretKeyParameter { get; }
 
-    /// <summary>The region that signatures name.</summary>
+    /// <summary>The region used to sign requests.</summary>
     public string Region { get; set; } = "us-east-1";
 
     /// <summary>The access key of the root account.</summary>
     public ReferenceExpression AccessKeyReference
         => AccessKeyParameter is null ? ReferenceExpression.Create($"{DefaultAccessKey}") : ReferenceExpression.Create($"{AccessKeyParameter}");
 
-    /// <summary>The address of S3, e.g. <c>http://127.0.0.1:9000</c>.</summary>
+    /// <summary>The S3 endpoint URL, such as <c>http://127.0.0.1:9000</c>.</summary>
     public ReferenceExpression UriExpression => ReferenceExpression.Create($"{PrimaryEndpoint.Property(EndpointProperty.Url)}");
 
     /// <summary><c>Endpoint=…;AccessKey=…;SecretKey=…;Region=…</c></summary>
     public ReferenceExpression ConnectionStringExpression
         => ReferenceExpression.Create($"Endpoint={UriExpression};AccessKey={AccessKeyReference};SecretKey={SecretKeyParameter};Region={Region}");
 
-    /// <summary>The folder of the data, as the server sees it; null when nothing is to outlive it.</summary>
+    /// <summary>The data directory path passed to the server, or null if data is not persisted.</summary>
     internal string? DataDirectory { get; set; }
 
-    /// <summary>Names of the buckets that the server makes when it starts.</summary>
+    /// <summary>The buckets to create at startup.</summary>
     internal List<string> Buckets { get; } = [];
 
     IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties() => GetConnectionProperties();

@@ -1,8 +1,6 @@
 namespace Aspire.Hosting.ApplicationModel;
 
-/// <summary>
-/// The store as what is published of it, a container. Both are one resource in two shapes, so they share what is said of it.
-/// </summary>
+/// <summary>The container that represents a server in publish mode. It shares the server resource's annotations.</summary>
 internal sealed class PublishedBleepStore(BleepStoreResource store) : ContainerResource(store.Name), IResourceWithConnectionString
 {
     public override ResourceAnnotationCollection Annotations => store.Annotations;

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Emulators;
 
 /// <summary>
-/// What of the REST API of Azure Blob Storage the backend uses, by its documentation: one container in memory, of an account that keeps versions, which Azurite does not. The
-/// current version cannot be deleted by its id, and nothing takes the place of one that was deleted.
+/// Emulates the subset of the documented Azure Blob Storage REST API that the backend uses. It has one in-memory container and, unlike Azurite,
+/// supports versioning. The current version cannot be deleted by ID, and deleting a blob does not promote an older version.
 /// </summary>
 internal sealed class AzureServer : IAsyncDisposable
 {
@@ -25,11 +25,11 @@ internal sealed class AzureServer : IAsyncDisposable
 
     private AzureServer(int port) => _server = LoopbackServer.Create(port, AnswerAsync);
 
-    /// <summary>Its port of this machine; the account is that of every emulator.</summary>
+    /// <summary>The loopback port. The account name is the standard <c>devstoreaccount1</c>.</summary>
     public int Port { get; private set; }
 
-    /// <summary>Starts one.</summary>
-    /// <param name="port">A port of this machine; 0 for a free one.</param>
+    /// <summary>Starts the emulator.</summary>
+    /// <param name="port">The loopback port, or 0 to select a free port.</param>
     public static async Task<AzureServer> StartAsync(int port = 0)
     {
         var server = new AzureServer(port);
@@ -245,7 +245,7 @@ internal sealed class AzureServer : IAsyncDisposable
                 .Where(item => string.CompareOrdinal(item.Place, after) > 0).OrderBy(item => item.Place, StringComparer.Ordinal)];
         }
 
-        // Pages shorter than asked for are allowed.
+        // The service may return fewer results than requested.
         var page = found.Take(MostPerPage).ToArray();
         var answer = new XElement(
             "EnumerationResults",

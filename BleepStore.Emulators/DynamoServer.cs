@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Emulators;
 
 /// <summary>
-/// DynamoDB's items, reads, ranges and transactions in memory, with the limits that AWS documents for them. Expressions are those that the engine sends; any
-/// other is refused. Counts the units that AWS would charge.
+/// An in-memory DynamoDB emulator for item operations, range queries and transactions. It enforces the documented AWS limits and counts consumed
+/// capacity units. Only the expressions that the metadata engine uses are supported.
 /// </summary>
 internal sealed class DynamoServer : IAsyncDisposable
 {
@@ -30,18 +30,21 @@ internal sealed class DynamoServer : IAsyncDisposable
 
     public Uri Endpoint { get; private set; } = null!;
 
-    /// <summary>Requests by operation.</summary>
+    /// <summary>Request counts by operation.</summary>
     public Dictionary<string, int> Requests { get; } = new(StringComparer.Ordinal);
 
     public double ReadUnits { get; private set; }
 
     public double WriteUnits { get; private set; }
 
-    /// <summary>Called before a request is answered, with its operation; what it returns is answered in its place: an error's name with the status 400, or 500 for none.</summary>
+    /// <summary>
+    /// A fault injection hook that receives the operation name. Return an error name for HTTP 400, an empty string for HTTP 500, or null to handle
+    /// the request normally.
+    /// </summary>
     public Func<string, string?>? Breakage { get; set; }
 
-    /// <summary>Starts one.</summary>
-    /// <param name="port">A port of this machine; 0 for a free one.</param>
+    /// <summary>Starts the emulator.</summary>
+    /// <param name="port">The loopback port, or 0 to select a free port.</param>
     public static async Task<DynamoServer> StartAsync(int port = 0)
     {
         var server = new DynamoServer(port);
@@ -56,7 +59,7 @@ internal sealed class DynamoServer : IAsyncDisposable
     {
         if (HttpMethods.IsGet(context.Request.Method))
         {
-            // Whoever starts it asks whether it serves.
+            // Readiness probe.
             return;
         }
 
@@ -65,7 +68,7 @@ internal sealed class DynamoServer : IAsyncDisposable
         JsonObject answer;
         if (Breakage?.Invoke(operation) is { } fault)
         {
-            (context.Response.StatusCode, answer) = (fault.Length == 0 ? 500 : 400, new JsonObject { ["__type"] = fault.Length == 0 ? "InternalServerError" : fault, ["message"] = "As the test wants it." });
+            (context.Response.StatusCode, answer) = (fault.Length == 0 ? 500 : 400, new JsonObject { ["__type"] = fault.Length == 0 ? "InternalServerError" : fault, ["message"] = "Injected fault." });
         }
         else
         {
@@ -208,7 +211,7 @@ internal sealed class DynamoServer : IAsyncDisposable
 
     private JsonObject Query(JsonObject request)
     {
-        Require(request["KeyConditionExpression"]!.GetValue<string>() == "pk = :p AND sk BETWEEN :a AND :b", "This server knows one condition");
+        Require(request["KeyConditionExpression"]!.GetValue<string>() == "pk = :p AND sk BETWEEN :a AND :b", "Unsupported key condition expression");
         var values = request["ExpressionAttributeValues"]!.AsObject();
         var start = request["ExclusiveStartKey"] is JsonObject { Count: > 0 } last ? Text(last, "sk") : null;
         var (low, high, limit) = (Text(values, ":a"), Text(values, ":b"), request["Limit"]?.GetValue<int>() ?? int.MaxValue);
@@ -248,7 +251,7 @@ internal sealed class DynamoServer : IAsyncDisposable
         null => true,
         "attribute_not_exists(pk)" => item is null,
         "n = :e" => item?["n"]?["N"]?.GetValue<string>() == request["ExpressionAttributeValues"]![":e"]!["N"]!.GetValue<string>(),
-        var other => throw new RefusedException("ValidationException", $"This server does not know {other}"),
+        var other => throw new RefusedException("ValidationException", $"Unsupported condition expression: {other}"),
     };
 
     private static void CheckItem(JsonObject item)

@@ -8,14 +8,14 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Emulators;
 
 /// <summary>
-/// What of the JSON API of Google Cloud Storage the backend uses, by its documentation: one bucket in memory, which keeps versions. Of a part of an upload it
-/// keeps at most 4 MiB in multiples of 256 KiB, as the service may.
+/// Emulates the subset of the documented Google Cloud Storage JSON API that the backend uses, with one versioned in-memory bucket. Like the service,
+/// it may accept only part of an upload chunk: at most 4 MiB, in multiples of 256 KiB.
 /// </summary>
 internal sealed class GcsServer : IAsyncDisposable
 {
     public const string Bucket = "blobs";
 
-    /// <summary>Where keys of service accounts are exchanged for tokens.</summary>
+    /// <summary>The OAuth token endpoint for service accounts.</summary>
     public const string TokenPath = "/token";
 
     private const string Objects = $"/storage/v1/b/{Bucket}/o";
@@ -33,11 +33,11 @@ internal sealed class GcsServer : IAsyncDisposable
 
     public Uri Endpoint { get; private set; } = null!;
 
-    /// <summary>Tokens given out. Once there is one, nobody is served without it.</summary>
+    /// <summary>The number of tokens issued. Authentication is required after the first token is issued.</summary>
     public int Tokens { get; private set; }
 
-    /// <summary>Starts one.</summary>
-    /// <param name="port">A port of this machine; 0 for a free one.</param>
+    /// <summary>Starts the emulator.</summary>
+    /// <param name="port">The loopback port, or 0 to select a free port.</param>
     public static async Task<GcsServer> StartAsync(int port = 0)
     {
         var server = new GcsServer(port);
@@ -64,7 +64,7 @@ internal sealed class GcsServer : IAsyncDisposable
         using var body = new MemoryStream();
         if (context.Request.Headers.ContentEncoding == "gzip")
         {
-            // As the SDK sends descriptions.
+            // The SDK compresses object metadata.
             await using var plain = new GZipStream(context.Request.Body, CompressionMode.Decompress);
             await plain.CopyToAsync(body, context.RequestAborted);
         }
@@ -84,7 +84,7 @@ internal sealed class GcsServer : IAsyncDisposable
         ["metadata"] = found.Metadata is null ? null : JsonNode.Parse(found.Metadata),
     };
 
-    /// <summary>An object: the one of that generation, else the live one.</summary>
+    /// <summary>Finds the given generation of an object, or its live version if no generation is specified.</summary>
     private Stored? Find(string name, string? generation)
     {
         lock (_objects)
@@ -210,7 +210,7 @@ internal sealed class GcsServer : IAsyncDisposable
                 .OrderBy(item => $"{item.Name}#{item.Generation:D20}", StringComparer.Ordinal)];
         }
 
-        // Pages shorter than asked for are allowed.
+        // The service may return fewer results than requested.
         var page = found.Take(10).ToArray();
         var answer = new JsonObject { ["items"] = new JsonArray([.. page.Select(Describe)]) };
         if (page.Length < found.Length)
@@ -241,7 +241,7 @@ internal sealed class GcsServer : IAsyncDisposable
     {
         if (!_sessions.TryGetValue(id, out var session))
         {
-            await RefuseAsync(context, 404, "There is no such upload.");
+            await RefuseAsync(context, 404, "Upload session not found.");
             return;
         }
 
@@ -264,7 +264,7 @@ internal sealed class GcsServer : IAsyncDisposable
         {
             if (long.Parse(range[0].Split('-')[0], CultureInfo.InvariantCulture) != session.Content.Length)
             {
-                await RefuseAsync(context, 400, "Parts must follow each other.");
+                await RefuseAsync(context, 400, "Upload chunks must be contiguous.");
                 return;
             }
 
@@ -310,7 +310,7 @@ internal sealed class GcsServer : IAsyncDisposable
 
         public MemoryStream Content { get; } = new();
 
-        /// <summary>What was answered when it was complete.</summary>
+        /// <summary>The response to the completed upload, replayed on retries.</summary>
         public string? Published { get; set; }
     }
 }

@@ -6,12 +6,12 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Emulators;
 
-/// <summary>A silent server for this machine alone.</summary>
+/// <summary>Creates loopback HTTP servers with logging disabled.</summary>
 internal static class LoopbackServer
 {
-    /// <summary>Makes one, which its owner starts.</summary>
-    /// <param name="port">A port of this machine; 0 for a free one.</param>
-    /// <param name="answer">Answers every request, however long.</param>
+    /// <summary>Creates a server with no request size limit. The caller starts it.</summary>
+    /// <param name="port">The loopback port, or 0 to select a free port.</param>
+    /// <param name="answer">The handler for all requests.</param>
     public static WebApplication Create(int port, RequestDelegate answer)
     {
         var builder = WebApplication.CreateSlimBuilder();

@@ -1,7 +1,7 @@
 using System.Globalization;
 using BleepStore.Emulators;
 
-// Imitations of clouds in memory, for trying the store and for its tests: dynamodb, gcs or azure, and a port of this machine.
+// Runs an in-memory cloud service emulator on a loopback port, for evaluation and testing.
 if (args is not [var name, var text] || !ushort.TryParse(text, CultureInfo.InvariantCulture, out var port))
 {
     await Console.Error.WriteLineAsync("usage: BleepStore.Emulators dynamodb|gcs|azure PORT");
@@ -16,7 +16,7 @@ switch (name)
     case "dynamodb":
         await using (var server = await DynamoServer.StartAsync(port))
         {
-            await Console.Out.WriteLineAsync($"DynamoDB's API on {server.Endpoint}");
+            await Console.Out.WriteLineAsync($"DynamoDB emulator listening on {server.Endpoint}");
             await end.Task;
         }
 
@@ -24,7 +24,7 @@ switch (name)
     case "gcs":
         await using (var server = await GcsServer.StartAsync(port))
         {
-            await Console.Out.WriteLineAsync($"Google Cloud Storage's API on {server.Endpoint}, with the bucket {GcsServer.Bucket}");
+            await Console.Out.WriteLineAsync($"Google Cloud Storage emulator listening on {server.Endpoint} (bucket: {GcsServer.Bucket})");
             await end.Task;
         }
 
@@ -32,12 +32,12 @@ switch (name)
     case "azure":
         await using (var server = await AzureServer.StartAsync(port))
         {
-            await Console.Out.WriteLineAsync($"Azure Blob Storage's API with versions on http://127.0.0.1:{server.Port}/devstoreaccount1, with the container {AzureServer.Container}");
+            await Console.Out.WriteLineAsync($"Azure Blob Storage emulator listening on http://127.0.0.1:{server.Port}/devstoreaccount1 (versioned container: {AzureServer.Container})");
             await end.Task;
         }
 
         return 0;
     default:
-        await Console.Error.WriteLineAsync($"There is no {name}.");
+        await Console.Error.WriteLineAsync($"Unknown emulator '{name}'. Use dynamodb, gcs or azure.");
         return 2;
 }

@@ -7,9 +7,7 @@ using Server = BleepStore.Api.Server.Hosting.BleepStoreServer;
 
 namespace BleepStore.Testing;
 
-/// <summary>
-/// A whole BleepStore server in the process of a test, on a free port of loopback. Servers know nothing of each other, so tests can run side by side.
-/// </summary>
+/// <summary>An in-process BleepStore server that listens on a free loopback port. Instances are isolated, so tests can run in parallel.</summary>
 public sealed class BleepStoreServer : IAsyncDisposable
 {
     private readonly Server _server;
@@ -24,26 +22,26 @@ public sealed class BleepStoreServer : IAsyncDisposable
         _client = new(() => CreateClient(AccessKey, SecretKey));
     }
 
-    /// <summary>Where S3 is served, and IAM and STS with it.</summary>
+    /// <summary>The endpoint for the S3, IAM and STS APIs.</summary>
     public Uri Endpoint => _server.S3Url;
 
-    /// <summary>Access key of the root account.</summary>
+    /// <summary>The root access key.</summary>
     public string AccessKey { get; }
 
-    /// <summary>Its secret.</summary>
+    /// <summary>The root secret key.</summary>
     public string SecretKey { get; }
 
-    /// <summary>The region that signatures name.</summary>
+    /// <summary>The region used to sign requests.</summary>
     public string Region { get; }
 
-    /// <summary>A client of the root account, disposed with the server.</summary>
+    /// <summary>An S3 client with root credentials. It is disposed with the server.</summary>
     public IAmazonS3 Client => _client.Value;
 
-    /// <summary>Starts a server; on return it answers.</summary>
-    /// <param name="options">What it is like; null for an empty one in memory.</param>
-    /// <param name="cancellationToken">Gives the start up.</param>
-    /// <exception cref="ArgumentException">A setting is wrong; the message says which, and what is allowed.</exception>
-    /// <exception cref="InvalidOperationException">The data directory cannot be opened, e.g. because another server has it.</exception>
+    /// <summary>Starts a server and waits until it accepts requests.</summary>
+    /// <param name="options">The server options, or null for an empty in-memory server.</param>
+    /// <param name="cancellationToken">Cancels startup.</param>
+    /// <exception cref="ArgumentException">A setting is invalid. The message names the setting and its allowed values.</exception>
+    /// <exception cref="InvalidOperationException">The data directory cannot be opened, for example because another server is using it.</exception>
     public static async Task<BleepStoreServer> StartAsync(BleepStoreServerOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new();
@@ -62,11 +60,11 @@ public sealed class BleepStoreServer : IAsyncDisposable
         }
     }
 
-    /// <summary>A client of any access key; the caller disposes it.</summary>
+    /// <summary>Creates an S3 client with the given credentials. The caller must dispose it.</summary>
     public AmazonS3Client CreateClient(string accessKey, string secretKey)
         => new(new BasicAWSCredentials(accessKey, secretKey), new AmazonS3Config { ServiceURL = Endpoint.ToString(), ForcePathStyle = true, AuthenticationRegion = Region });
 
-    /// <summary>Stops the server; what it kept in memory is gone.</summary>
+    /// <summary>Stops the server and discards any in-memory data.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_client.IsValueCreated)

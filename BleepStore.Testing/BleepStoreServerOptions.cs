@@ -4,31 +4,31 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Testing;
 
-/// <summary>What a test's server is like. Every default gives an empty server in memory.</summary>
+/// <summary>Options for a test server. The defaults create an empty in-memory server.</summary>
 public sealed record BleepStoreServerOptions
 {
-    /// <summary>Access key of the root account.</summary>
+    /// <summary>The root access key.</summary>
     public string AccessKey { get; init; } = "bleepstore";
 
-    /// <summary>Its secret.</summary>
+    /// <summary>The root secret key.</summary>
     public string SecretKey { get; init; } = "bleepstore-secret";
 
-    /// <summary>The region that signatures name.</summary>
+    /// <summary>The region used to sign requests.</summary>
     public string Region { get; init; } = "us-east-1";
 
-    /// <summary>Buckets that are there from the start.</summary>
+    /// <summary>The buckets to create at startup.</summary>
     public IReadOnlyList<string> Buckets { get; init; } = [];
 
-    /// <summary>Where the data is kept, for the next server too; null to keep all in memory.</summary>
+    /// <summary>The directory for persistent data, or null to store everything in memory.</summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>Further keys of the server's configuration by name, e.g. <c>lifecycle.day</c>; they win over the properties above.</summary>
+    /// <summary>Additional configuration keys, such as <c>lifecycle.day</c>. These override the other properties.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Says where the server's log goes; null for nowhere.</summary>
+    /// <summary>Configures server logging. If null, logging is disabled.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
-    /// <summary>The server's configuration by path, with the property that a fault is to be found at.</summary>
+    /// <summary>Builds the server configuration, recording each value's source property for error messages.</summary>
     internal IReadOnlyDictionary<string, SourcedValue> ToSettings()
     {
         var settings = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace BleepStore.AppHost.Brokers;
 
-/// <summary>Where the brokers of a graph are.</summary>
-/// <param name="Redis">Redis.</param>
-/// <param name="RabbitMq">RabbitMQ.</param>
-/// <param name="Kafka">Kafka; null where there is none.</param>
+/// <summary>The application's message broker endpoints.</summary>
+/// <param name="Redis">The Redis endpoint.</param>
+/// <param name="RabbitMq">The RabbitMQ endpoint.</param>
+/// <param name="Kafka">The Kafka endpoint, or null when running without containers.</param>
 internal sealed record BrokerEndpoints(EndpointReference Redis, EndpointReference RabbitMq, EndpointReference? Kafka);
 
-/// <summary>Adds brokers to the graph: as containers where an engine runs, else the machine's own programs. Kafka has none that a machine would bring.</summary>
+/// <summary>Adds message brokers as containers or, without a container runtime, as local processes. Kafka requires a container.</summary>
 internal static class BrokerResources
 {
     private const string Tcp = "tcp";
@@ -25,7 +25,9 @@ internal static class BrokerResources
             hasContainers ? builder.AddKafka() : null);
     }
 
-    /// <summary>Every event of the store goes to Redis; buckets can name the targets <c>redis</c>, <c>rabbitmq</c> and, with containers, <c>kafka</c>.</summary>
+    /// <summary>
+    /// Publishes all events to Redis and registers the bucket notification targets <c>redis</c>, <c>rabbitmq</c> and, if available, <c>kafka</c>.
+    /// </summary>
     public static void Tell(this IResourceBuilder<BleepStoreResource> store, BrokerEndpoints brokers)
     {
         store
@@ -44,14 +46,14 @@ internal static class BrokerResources
         var entry = string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__QUEUE__TARGETS__{index}__");
         store.WithEnvironment(entry + "NAME", kind).WithEnvironment(entry + "TYPE", kind);
 
-        // Apart from what the store tells of everything.
+        // Keep bucket notifications separate from the server-wide event streams.
         return kind == "redis" ? store.WithEnvironment(entry + "STREAM_PREFIX", "notifications") : store;
     }
 
     private static EndpointReference WithPort(this IResourceBuilder<ContainerResource> container, int port)
         => container.WithEndpoint(targetPort: port, name: Tcp, scheme: Tcp).GetEndpoint(Tcp);
 
-    // Clients ask Kafka where its brokers are, so it has to know the port that they see.
+    // Kafka advertises its address to clients, so the host port must be chosen in advance.
     private static EndpointReference AddKafka(this IDistributedApplicationBuilder builder)
     {
         var port = LoopbackPort.Claim(0, "kafka");
@@ -82,7 +84,7 @@ internal static class BrokerResources
         File.WriteAllText(Path.Join(folder, "enabled_plugins"), "[].");
         File.WriteAllText(Path.Join(folder, "rabbitmq.conf"), $"listeners.tcp.1 = 127.0.0.1:{Text(port)}\nlog.console = true\nlog.file = false\ndisk_free_limit.absolute = 50MB\n");
 
-        // Erlang's nodes ask a daemon for each other; without one of its own the server leaves one running.
+        // Run epmd as a resource. Otherwise RabbitMQ starts its own and leaves it running after shutdown.
         var names = builder.AddExecutable("rabbitmq-names", "epmd", folder, "-port", Text(namesPort), "-address", "127.0.0.1");
         var server = builder.AddProgram("rabbitmq", "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server", port, folder)
             .WaitForStart(names)
@@ -96,7 +98,7 @@ internal static class BrokerResources
                     ("RABBITMQ_ENABLED_PLUGINS_FILE", Path.Join(folder, "enabled_plugins")), ("RABBITMQ_CONFIG_FILE", Path.Join(folder, "rabbitmq.conf")),
                     ("RABBITMQ_CONF_ENV_FILE", Path.Join(folder, "none")), ("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}"),
 
-                    // Then the script becomes the server, instead of waiting for it.
+                    // Makes the startup script exec the server instead of running it as a child process.
                     ("RUNNING_UNDER_SYSTEMD", "true"),
                 })
                 {
@@ -110,7 +112,7 @@ internal static class BrokerResources
     private static IResourceBuilder<ExecutableResource> AddProgram(this IDistributedApplicationBuilder builder, string name, string program, string package, int port, string folder)
         => File.Exists(program)
             ? builder.AddExecutable(name, program, folder).WithEndpoint(port: port, targetPort: port, name: Tcp, scheme: Tcp, isProxied: false)
-            : throw new SettingException($"The profiles 'events' and 'full' need {name}: start a container engine such as Docker, or install the package {package}.");
+            : throw new SettingException($"The 'events' and 'full' profiles require {name}. Start a container runtime such as Docker, or install the {package} package.");
 
     private static string FolderOf(string name) => Directory.CreateDirectory(Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}", name)).FullName;
 

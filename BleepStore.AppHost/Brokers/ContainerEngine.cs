@@ -3,12 +3,12 @@ using System.Diagnostics;
 
 namespace BleepStore.AppHost.Brokers;
 
-/// <summary>Finds out whether containers can run: resources that want one wait for ever where none can.</summary>
+/// <summary>Detects a container runtime. Without one, container resources wait indefinitely.</summary>
 internal static class ContainerEngine
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>True when the engine that Aspire would use answers.</summary>
+    /// <summary>Returns true if the runtime that Aspire would use is responding.</summary>
     public static bool Answers()
     {
         var program = Environment.GetEnvironmentVariable("ASPIRE_CONTAINER_RUNTIME") is { Length: > 0 } runtime ? runtime : "docker";

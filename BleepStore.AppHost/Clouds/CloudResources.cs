@@ -3,22 +3,22 @@ using BleepStore.AppHost.Store;
 
 namespace BleepStore.AppHost.Clouds;
 
-/// <summary>A server for each cloud, whose database and storage are imitated on this machine: what is tried here needs an account and its names to be real.</summary>
+/// <summary>Adds one server per cloud provider, backed by local database and storage emulators.</summary>
 internal static class CloudResources
 {
     private const string Blobs = "blobs";
     private const string UpstreamSecret = "upstream-secret";
 
-    // Every emulator of Azure has these accounts and keys.
+    // The well-known public keys of the Azure emulators.
     private const string CosmosKey = "C2y6yDjf5/R+ob0N8A7Cgv30VRDJIWEHLM+4QDU5DE2nQ9nDuVTqobD4b8mGGyPMbIZnqyMsEcaGQy67XIw/Jw==";
     private const string AzureKey = "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";
 
-    /// <summary>All of it starts empty and ends with the graph.</summary>
-    /// <param name="name">The server on AWS; those on Azure and Google Cloud are named after it.</param>
+    /// <summary>Adds the servers and emulators. Data does not persist between runs.</summary>
+    /// <param name="name">The name of the AWS-backed server, also used as a prefix for the Azure and Google Cloud servers.</param>
     public static void AddClouds(this IDistributedApplicationBuilder builder, HostSettings settings, string name)
     {
         if (settings.IsPublishing)
-            throw new SettingException("The profile 'clouds' is there to be tried; to publish, name your cloud's own services in the settings of the profile 'embedded'.");
+            throw new SettingException("The 'clouds' profile is for local evaluation only. To publish, configure the 'embedded' profile with your cloud services.");
 
         var emulators = new EmulatorResources(builder);
         builder.AddOnAws(name, settings, emulators);

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.AppHost.Clouds;
 
-/// <summary>Adds what imitates clouds: the programs of <c>BleepStore.Emulators</c>, some for .NET and some for Node.js, whose packages come at the first start.</summary>
+/// <summary>Adds the .NET and Node.js emulators from <c>BleepStore.Emulators</c>. The npm packages are installed on first start.</summary>
 internal sealed class EmulatorResources(IDistributedApplicationBuilder builder)
 {
     private const string Http = "http";
@@ -11,7 +11,7 @@ internal sealed class EmulatorResources(IDistributedApplicationBuilder builder)
     private readonly string _scripts = Path.GetFullPath("../BleepStore.Emulators/node", builder.AppHostDirectory);
     private IResourceBuilder<ExecutableResource>? _packages;
 
-    /// <summary>Adds a program for .NET.</summary>
+    /// <summary>Adds a .NET emulator.</summary>
     public (IResourceBuilder<IResource> Resource, string Port) Add(string name)
     {
         var port = LoopbackPort.Claim(0, name);
@@ -19,7 +19,7 @@ internal sealed class EmulatorResources(IDistributedApplicationBuilder builder)
         return (builder.AddExecutable(name, "dotnet", AppContext.BaseDirectory, "exec", program, name, Text(port)).WithEndpoint(port: port, targetPort: port, name: Http, scheme: Http, isProxied: false).WithHttpHealthCheck("/ready", endpointName: Http), Text(port));
     }
 
-    /// <summary>Adds a program for Node.js, which also listens where it says that it is ready.</summary>
+    /// <summary>Adds a Node.js emulator with a separate readiness endpoint.</summary>
     public (IResourceBuilder<IResource> Resource, string Port) AddScript(string name, string script, params string[] arguments)
     {
         _packages ??= AddPackages();
@@ -32,11 +32,11 @@ internal sealed class EmulatorResources(IDistributedApplicationBuilder builder)
         return (program, Text(port));
     }
 
-    /// <summary>Installs what the lock file names; where that is done, it takes a moment.</summary>
+    /// <summary>Installs the npm packages from the lock file unless they are up to date.</summary>
     private IResourceBuilder<ExecutableResource> AddPackages()
     {
         if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Join(folder, OperatingSystem.IsWindows() ? "npm.cmd" : "npm"))))
-            throw new SettingException("The profile 'clouds' needs Node.js with npm, which run what imitates Azure and Firestore.");
+            throw new SettingException("The 'clouds' profile requires Node.js and npm to run the Azure and Firestore emulators. Install them and add them to PATH.");
 
         var isThere = File.GetLastWriteTimeUtc(Path.Join(_scripts, "node_modules", ".package-lock.json")) > File.GetLastWriteTimeUtc(Path.Join(_scripts, "package-lock.json"));
         return isThere

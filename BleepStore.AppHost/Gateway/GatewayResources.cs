@@ -3,18 +3,18 @@ using BleepStore.AppHost.Store;
 
 namespace BleepStore.AppHost.Gateway;
 
-/// <summary>Two servers that hold nothing themselves: their metadata is in one PostgreSQL, their bytes in one bucket of an S3 server.</summary>
+/// <summary>Adds two stateless servers that share a PostgreSQL database for metadata and an S3 bucket for object data.</summary>
 internal static class GatewayResources
 {
     private const string Bucket = "blobs";
     private const string UpstreamSecret = "upstream-secret";
 
-    /// <summary>All of it starts empty and ends with the graph.</summary>
-    /// <param name="name">The first server; the second is named after it.</param>
+    /// <summary>Adds the servers and their backends. Data does not persist between runs.</summary>
+    /// <param name="name">The name of the first server, also used as a prefix for the second.</param>
     public static void AddGateways(this IDistributedApplicationBuilder builder, HostSettings settings, string name)
     {
         if (settings.IsPublishing)
-            throw new SettingException("The profile 'gateway' is there to be tried; to publish, name your own PostgreSQL and bucket in the settings of the profile 'embedded'.");
+            throw new SettingException("The 'gateway' profile is for local evaluation only. To publish, configure the 'embedded' profile with your PostgreSQL database and bucket.");
 
         var postgres = builder.AddPostgres(settings.Containers);
         var upstream = builder.AddBleepStore("upstream", secretKey: builder.AddParameter("upstream-secret-key", UpstreamSecret, secret: true));
@@ -31,7 +31,7 @@ internal static class GatewayResources
                 .WithEnvironment("BLEEPSTORE__STORAGE__AWS__ACCESS_KEY_ID", "bleepstore")
                 .WithEnvironment("BLEEPSTORE__STORAGE__AWS__SECRET_ACCESS_KEY", UpstreamSecret)
 
-                // Both have to read what either encrypted.
+                // The servers share a root key so that each can decrypt the other's data.
                 .WithEnvironment("BLEEPSTORE_ROOT_KEY", rootKey)
                 .WaitFor(postgres.Resource)
                 .WaitFor(upstream);

@@ -3,12 +3,12 @@ using BleepStore.AppHost.Brokers;
 
 namespace BleepStore.AppHost.Gateway;
 
-/// <summary>A PostgreSQL of the graph.</summary>
-/// <param name="Resource">What others wait for.</param>
-/// <param name="ConnectionString">Where it is.</param>
+/// <summary>A PostgreSQL server in the application model.</summary>
+/// <param name="Resource">The resource that dependents wait for.</param>
+/// <param name="ConnectionString">The connection URL.</param>
 internal sealed record PostgresResource(IResourceBuilder<IResource> Resource, ReferenceExpression ConnectionString);
 
-/// <summary>Adds PostgreSQL as a container where an engine runs, else as the machine's own program.</summary>
+/// <summary>Adds PostgreSQL as a container or, without a container runtime, as a local process.</summary>
 internal static class PostgresBuilderExtensions
 {
     private const string Tcp = "tcp";
@@ -32,9 +32,9 @@ internal static class PostgresBuilderExtensions
     {
         var programs = Directory.Exists("/usr/lib/postgresql") ? Directory.GetDirectories("/usr/lib/postgresql").Order(StringComparer.Ordinal).LastOrDefault() : null;
         if (programs is null)
-            throw new SettingException("The profile 'gateway' needs PostgreSQL: start a container engine such as Docker, or install the package postgresql.");
+            throw new SettingException("The 'gateway' profile requires PostgreSQL. Start a container runtime such as Docker, or install the postgresql package.");
 
-        // Who has the port has the folder: nobody runs on what is deleted here.
+        // The directory is named after the port. The port is free, so no running server uses the directory and it is safe to delete.
         var portNumber = LoopbackPort.Find(ProgramPort) ?? LoopbackPort.Claim(0, "postgres");
         var port = portNumber.ToString(CultureInfo.InvariantCulture);
         var folder = Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}", "postgres", port);
@@ -42,7 +42,7 @@ internal static class PostgresBuilderExtensions
             Directory.Delete(folder, recursive: true);
 
         Directory.CreateDirectory(folder);
-        // It refuses to run as root.
+        // PostgreSQL cannot run as root.
         const string start = """
             as=
             if [ "$(id -u)" = 0 ]; then chown postgres "$1"; as="setpriv --reuid=postgres --regid=postgres --clear-groups"; fi

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace BleepStore.AppHost.Store;
 
-/// <summary>Three machines with folders of their own that serve one store. Each can be stopped from the dashboard while a client writes through another.</summary>
+/// <summary>Adds a three-node cluster with one data directory per node. Stop any node from the dashboard to test failover.</summary>
 internal static class ClusterResources
 {
     private const int Machines = 3;
@@ -12,10 +12,10 @@ internal static class ClusterResources
     public static IReadOnlyList<IResourceBuilder<BleepStoreResource>> AddCluster(this IDistributedApplicationBuilder builder, HostSettings settings)
     {
         if (settings.IsPublishing)
-            throw new SettingException("The profile 'cluster' runs on this machine alone; docs/cluster.md tells how three real ones are set up.");
+            throw new SettingException("The 'cluster' profile runs locally and cannot be published. See docs/cluster.md to deploy a cluster.");
 
         if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Join(folder, "etcd"))))
-            throw new SettingException("The profile 'cluster' needs the program etcd: install the package etcd-server.");
+            throw new SettingException("The 'cluster' profile requires etcd on PATH. Install the etcd-server package.");
 
         var data = Path.Join(settings.DataDirectory ?? Path.GetFullPath("../data", builder.AppHostDirectory), "cluster");
         var secret = ReadSecret(data);
@@ -30,7 +30,7 @@ internal static class ClusterResources
                 .WithEnvironment("BLEEPSTORE__CLUSTER__BIND_ADDR", "127.0.0.1");
             for (var peer = 0; peer < Machines; peer++)
             {
-                // The others know a machine by its address, also after the next start of the graph.
+                // Peer addresses must stay the same across restarts, so the ports are fixed.
                 store
                     .WithEnvironment($"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ID", NodeOf(peer))
                     .WithEnvironment($"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ADDR", $"127.0.0.1:{Text(settings.ClusterPort + (peer * PortsPerMachine))}");

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.AppHost.Store;
 
-/// <summary>Tells on the console where a store serves and that it ended; without a dashboard, the graph ends with it.</summary>
+/// <summary>Logs a server's endpoint and exit code. Without a dashboard, the AppHost stops when the server exits.</summary>
 internal static partial class StoreConsole
 {
     public static IResourceBuilder<BleepStoreResource> WithConsoleLines(this IResourceBuilder<BleepStoreResource> store)
@@ -35,10 +35,10 @@ internal static partial class StoreConsole
 
     private static partial class Log
     {
-        [LoggerMessage(1, LogLevel.Information, "{Name} serves S3: S3 endpoint {Url}")]
+        [LoggerMessage(1, LogLevel.Information, "{Name} is ready: S3 endpoint {Url}")]
         public static partial void Serves(ILogger logger, string name, string url);
 
-        [LoggerMessage(2, LogLevel.Error, "{Name} ended with code {Code}; its log tells why")]
+        [LoggerMessage(2, LogLevel.Error, "{Name} exited with code {Code}; see its log for details")]
         public static partial void Ended(ILogger logger, string name, int? code);
     }
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.AppHost.Store;
 
-/// <summary>Adds the server of this checkout, as the arguments of the AppHost and the user's own variables want it.</summary>
+/// <summary>Adds the server built from this repository, configured from AppHost arguments and environment variables.</summary>
 internal static class StoreResource
 {
     private const string S3 = "s3";
@@ -24,7 +24,7 @@ internal static class StoreResource
         return store;
     }
 
-    /// <summary>A parameter of the graph; without a value of its own it is what the server would take.</summary>
+    /// <summary>Adds a credential parameter that defaults to the server's own setting.</summary>
     private static IResourceBuilder<ParameterResource> AddKey(this IDistributedApplicationBuilder builder, string name, string serversOwn, string standard)
         => builder.TryCreateResourceBuilder<ParameterResource>(name, out var present) ? present
             : builder.ExecutionContext.IsPublishMode ? builder.AddParameter(name, secret: true)
@@ -33,7 +33,7 @@ internal static class StoreResource
     private static string? Given(IDistributedApplicationBuilder builder, string parameter)
         => builder.Configuration[$"Parameters:{parameter}"] is { Length: > 0 } value ? value : null;
 
-    /// <summary>As a container with a volume, for a project cannot have one, and its data would go with each revision.</summary>
+    /// <summary>Publishes the server as a container. A project resource cannot mount a volume and would lose its data on every deployment.</summary>
     private static void Publish(this IResourceBuilder<BleepStoreResource> store, string name)
         => store
             .WithDataVolume($"{name}-data")
@@ -42,7 +42,7 @@ internal static class StoreResource
 
     private static void Run(this IResourceBuilder<BleepStoreResource> store, HostSettings settings)
     {
-        // A bleepstore.yaml that dotnet run finds for the server alone is found here too.
+        // Use the same bleepstore.yaml as when the server project is started with dotnet run.
         store.WithWorkingDirectory("../BleepStore.Api")
             .WithServerPort(S3, settings.S3Port)
             .WithUsersSettings()
@@ -56,9 +56,7 @@ internal static class StoreResource
             store.WithEnvironment("BLEEPSTORE__SERVER__SHUTDOWN_TIMEOUT", string.Create(CultureInfo.InvariantCulture, $"{timeout.TotalSeconds}s"));
     }
 
-    /// <summary>
-    /// Clients meet the server itself: Aspire's proxy costs downloads a quarter, and its address would be everybody's in logs and policies.
-    /// </summary>
+    /// <summary>Bypasses Aspire's proxy, which reduces download throughput by a quarter and hides client addresses from logs and policies.</summary>
     private static IResourceBuilder<BleepStoreResource> WithServerPort(this IResourceBuilder<BleepStoreResource> store, string name, int port)
         => store.WithEndpoint(name, endpoint =>
         {
@@ -67,9 +65,7 @@ internal static class StoreResource
                 (endpoint.UriScheme, endpoint.TargetHost) = ("https", "localhost");
         });
 
-    /// <summary>
-    /// Without an argument the data lies where the user's variables say, else where <c>dotnet run</c> of the server alone would look for it.
-    /// </summary>
+    /// <summary>Sets the data directory from the argument or the environment, falling back to the server's default under <c>dotnet run</c>.</summary>
     private static void WithData(this IResourceBuilder<BleepStoreResource> store, string? directory)
     {
         var checkout = Path.GetFullPath("..", store.ApplicationBuilder.AppHostDirectory);
@@ -90,7 +86,7 @@ internal static class StoreResource
         });
     }
 
-    /// <summary>What no argument says is left to the variables that the server inherits and to its file.</summary>
+    /// <summary>Lets the inherited environment and the server's configuration file supply settings that were not passed as arguments.</summary>
     private static IResourceBuilder<BleepStoreResource> WithUsersSettings(this IResourceBuilder<BleepStoreResource> store)
     {
         var builder = store.ApplicationBuilder;
@@ -106,7 +102,7 @@ internal static class StoreResource
         });
     }
 
-    /// <summary>Telemetry goes to the collector that the user's variables name, else to the dashboard; without either, nowhere.</summary>
+    /// <summary>Exports telemetry to the collector configured in the environment, or else to the dashboard if it is enabled.</summary>
     private static IResourceBuilder<BleepStoreResource> WithUsersTelemetry(this IResourceBuilder<BleepStoreResource> store, HostSettings settings)
         => store.WithEnvironment(context =>
         {

@@ -1,9 +1,9 @@
-// Microsoft's emulator of Azure Blob Storage in memory, with a container in it.
+// Runs Azurite, Microsoft's Azure Blob Storage emulator, in memory and creates a container.
 // usage: node azure.js PORT CONTAINER
 'use strict';
 const crypto = require('crypto'), http = require('http');
 const [port, container] = process.argv.slice(2), account = 'devstoreaccount1';
-const key = Buffer.from('Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==', 'base64'); // the public key of every such emulator
+const key = Buffer.from('Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==', 'base64'); // the well-known emulator key
 
 function createContainer() {
   const headers = { 'x-ms-date': new Date().toUTCString(), 'x-ms-version': '2021-08-06' }, path = `/${account}/${container}`;
@@ -12,7 +12,7 @@ function createContainer() {
   headers['content-length'] = 0;
   http.request({ host: '127.0.0.1', port, method: 'PUT', path: path + '?restype=container', headers }, answer => {
     answer.resume();
-    console.log(answer.statusCode === 201 ? `Azure Blob Storage on http://127.0.0.1:${port}/${account}, with the container ${container}` : `The container was refused: ${answer.statusCode}`);
+    console.log(answer.statusCode === 201 ? `Azure Blob Storage on http://127.0.0.1:${port}/${account}, with the container ${container}` : `Failed to create the container: HTTP ${answer.statusCode}`);
   }).on('error', () => setTimeout(createContainer, 100)).end();
 }
 

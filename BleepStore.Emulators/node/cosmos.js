@@ -1,4 +1,4 @@
-// Cosmos DB for NoSQL in memory: npm's @vercel/cosmosdb-server with what the .NET SDK needs and what the service refuses put right.
+// An in-memory Cosmos DB for NoSQL emulator. Extends @vercel/cosmosdb-server with .NET SDK support and the service's validation rules.
 // usage: node cosmos.js PORT
 'use strict';
 const crypto = require('crypto'), zlib = require('zlib');
@@ -11,7 +11,7 @@ const error = (res, code, message, sub) => { res.statusCode = code; if (sub) res
 const missing = res => error(res, 404, 'Entity with the specified id does not exist in the system.');
 const partitionOf = (collection, doc) => (collection.read().partitionKey?.paths ?? ['/id']).map(p => p.slice(1).split('/').reduce((v, k) => v?.[k], doc));
 
-/** What the service refuses in an item, as [status, message, substatus]; nothing for a good one. */
+/** Validates an item. Returns [status, message, substatus], or undefined if the item is valid. */
 function invalid(collection, doc, pk) {
   if (typeof doc?.id !== 'string' || !doc.id || Buffer.byteLength(doc.id) > 1023 || /[/\\?#]/.test(doc.id)) return [400, 'The input name is invalid.'];
   if (Buffer.byteLength(JSON.stringify(doc)) > 2 * 1024 * 1024) return [413, 'Request size is too large'];
@@ -25,7 +25,7 @@ const write = operation => async (account, req, res, { dbId, collId }) => {
 const handler = (name, f) => { require(root + 'handler/' + name).default = f; };
 handler('create-document', write('createOperation')); handler('upsert-document', write('upsertOperation')); handler('replace-document', write('replaceOperation'));
 
-// The store refuses accounts whose reads may be old.
+// BleepStore rejects accounts whose consistency level allows stale reads.
 handler('read-meta', account => ({ ...account.read(), userConsistencyPolicy: { defaultConsistencyLevel: 'Strong' } }));
 
 handler('read-document', (account, req, res, { dbId, collId, docId }) => {
@@ -36,7 +36,7 @@ handler('read-document', (account, req, res, { dbId, collId, docId }) => {
 });
 
 const read = require(root + 'handler/_read-items').default;
-/** The collection's documents, those of one partition if the request names one. */
+/** Returns the collection's documents, filtered by the request's partition key if present. */
 function documents(collection, req) {
   const pk = pkHeader(req), all = collection.documents; if (!pk || pk === '[]') return all;
   const own = Object.create(all); own._data = new Map([...all._data].filter(([, d]) => JSON.stringify(partitionOf(collection, d.read())) === JSON.stringify(JSON.parse(pk)))); return own;
@@ -68,7 +68,7 @@ const SEGMENT = 2147473648, RECORD = 2147473649, OPERATION = 2145473648, RESULT 
 const varint = n => { const b = []; do { b.push(n > 127 ? (n & 127) | 128 : n); n = Math.floor(n / 128); } while (n); return Buffer.from(b); };
 const rowHead = schema => { const b = Buffer.alloc(5); b[0] = 0x81; b.writeInt32LE(schema, 1); return b; };
 function parseBatch(buf) {
-  let at = buf.readInt32LE(6); const out = [];                                             // the segment says its own length
+  let at = buf.readInt32LE(6); const out = [];                                             // skip the length-prefixed segment header
   while (at < buf.length) {
     if (buf.readInt32LE(at + 1) !== RECORD) throw new Error('not a record'); const n = buf.readInt32LE(at + 5), row = buf.subarray(at + 13, at + 13 + n); at += 13 + n;
     if (row.readInt32LE(1) !== OPERATION) throw new Error('not a batch operation'); let i = 6; const has = row[5], o = {};

@@ -1,5 +1,5 @@
-// A small Firestore (native mode) over gRPC, in memory, as its documentation tells it: atomic commits, preconditions, transactions that notice a conflict, queries.
-// usage: node firestore.js PORT PROTO_FILE   INDEXES=any answers queries that the service wants a composite index for
+// An in-memory Firestore (native mode) gRPC emulator based on the documentation. Supports atomic commits, preconditions, conflict detection and queries.
+// usage: node firestore.js PORT PROTO_FILE   Set INDEXES=any to allow queries that would require a composite index.
 'use strict';
 const [port, proto] = process.argv.slice(2), crypto = require('crypto');
 const grpc = require('@grpc/grpc-js'), loader = require('@grpc/proto-loader');
@@ -7,12 +7,12 @@ const { Firestore } = grpc.loadPackageDefinition(loader.loadSync(proto, { keepCa
 const docs = new Map(), transactions = new Map();   // name -> { fields, created, updated }; id -> Map(name -> updated time that was read)
 
 let last = 0n;
-const now = () => { const t = BigInt(Date.now()) * 1000n; last = t > last ? t : last + 1n; return last; };                         // microseconds, never twice the same
+const now = () => { const t = BigInt(Date.now()) * 1000n; last = t > last ? t : last + 1n; return last; };                         // microseconds, strictly increasing
 const stamp = t => ({ seconds: String(t / 1000000n), nanos: Number(t % 1000000n) * 1000 }), micros = s => BigInt(s.seconds ?? 0) * 1000000n + BigInt(Math.floor((s.nanos ?? 0) / 1000));
 const S = grpc.status, refuse = (code, details) => { throw Object.assign(new Error(details), { code, details }); };
 const out = (name, d, mask) => ({ name, fields: mask ? Object.fromEntries(Object.entries(d.fields).filter(([k]) => mask.includes(k))) : d.fields, create_time: stamp(d.created), update_time: stamp(d.updated) });
 
-// ---- values: the service's order over types, then within one
+// ---- value ordering: by type, then by value
 const kinds = ['null_value', 'boolean_value', 'number', 'timestamp_value', 'string_value', 'bytes_value', 'reference_value', 'geo_point_value', 'array_value', 'map_value'];
 const kind = v => { const k = Object.keys(v).find(k => k.endsWith('_value') && v[k] != null) ?? 'null_value'; return k === 'integer_value' || k === 'double_value' ? 'number' : k; };
 const number = v => v.integer_value != null ? Number(v.integer_value) : v.double_value, text = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b));
@@ -43,7 +43,7 @@ function transform(t, old, time) {
   if (t.append_missing_elements) return { array_value: { values: (t.append_missing_elements.values ?? []).reduce((l, v) => l.some(x => same(x, v)) ? l : [...l, v], list) } };
   return { array_value: { values: list.filter(v => !(t.remove_all_from_array.values ?? []).some(x => same(x, v))) } };
 }
-/** Applies one write to the map of changes, over what is stored. */
+/** Stages one write in the change map, which overlays the stored documents. */
 function apply(w, changes, time) {
   const name = w.update?.name ?? w.delete ?? refuse(S.INVALID_ARGUMENT, 'Unknown write.'), parts = name.split('/'), id = parts.at(-1);
   if (parts.length < 7 || parts.length % 2 === 0 || Buffer.byteLength(id) > 1500 || id === '' || id === '.' || id === '..' || /^__.*__$/.test(id)) refuse(S.INVALID_ARGUMENT, `Document name "${name}" is invalid.`);
@@ -53,7 +53,7 @@ function apply(w, changes, time) {
   if (size(fields) + Buffer.byteLength(name) + 32 > 1048576) refuse(S.INVALID_ARGUMENT, `Document '${name}' cannot be written because its size exceeds the maximum allowed size of 1,048,576 bytes.`);
   changes.set(name, { fields, created: old?.created ?? time, updated: time }); return { update_time: stamp(time), transform_results };
 }
-// What a document was stays for a minute; the service keeps it for an hour.
+// Previous document versions are retained for one minute. The service retains them for one hour.
 const earlier = new Map(), kept = 60000000n;
 function store(changes) {
   for (const [n, d] of changes) {
@@ -70,7 +70,7 @@ function commit({ writes = [], transaction }) {
   const time = now(), changes = new Map(), write_results = writes.map(w => apply(w, changes, time)); store(changes); return { write_results, commit_time: stamp(time) };
 }
 const begin = () => { const id = crypto.randomBytes(12); transactions.set(id.toString('hex'), new Map()); return id; };
-/** The transaction to note reads in: the request's, or a new one whose id is to be sent. */
+/** Tracks reads in the request's transaction. If the request starts a new transaction, also returns its ID. */
 function reading(r) { const id = r.new_transaction ? begin() : r.transaction, t = id?.length ? transactions.get(id.toString('hex')) ?? refuse(S.INVALID_ARGUMENT, 'The referenced transaction has expired or is no longer valid.') : null; return { id: r.new_transaction ? id : undefined, note: n => t && !t.has(n) && t.set(n, docs.get(n)?.updated ?? 0n) }; }
 
 // ---- queries

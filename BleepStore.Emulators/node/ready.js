@@ -1,4 +1,4 @@
-// Runs another script, and answers 200 on a port of its own once that one has said that it serves.
+// Runs an emulator script and responds with HTTP 200 on a readiness port once the script logs its address.
 // usage: node ready.js READY_PORT SCRIPT ARGUMENT…
 'use strict';
 const [ready, script, ...rest] = process.argv.slice(2), log = console.log;
