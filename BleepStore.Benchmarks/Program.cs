@@ -2,9 +2,9 @@ using System.CommandLine;
 using BleepStore.Benchmarks.CommandLine;
 using BleepStore.Benchmarks.Load;
 
-// Preparing a run blocks threads on sockets; the pool grows too slowly for that.
+// Workload setup blocks threads on sockets, and the thread pool would otherwise grow too slowly.
 ThreadPool.SetMinThreads(32, 4);
-var root = new RootCommand("Measures S3 servers, and BleepStore against what the machine can do at best.");
+var root = new RootCommand("Benchmark S3 servers and compare BleepStore with minimal baseline servers.");
 root.Subcommands.Add(new LoadCommand());
 root.Subcommands.Add(new BarsCommand());
 root.Subcommands.Add(new MicroCommand());

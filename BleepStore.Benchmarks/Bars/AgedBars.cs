@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>How even a store stays that is old and busy: many objects, half of them rewritten, driven at half of what it can do.</summary>
+/// <summary>Tail latency targets for a large store with half its objects overwritten, running at half its maximum write rate.</summary>
 internal static class AgedBars
 {
     private const double ReadsPerSecond = 1000;
@@ -18,8 +18,8 @@ internal static class AgedBars
         context => Task.FromResult(CreateProbes(context)),
         [
             Bar.AtMost("PUT in an aged store, p99.9 against p50", 10, Figure.P999(Write), Figure.Median(Write)),
-            Bar.AtMost("PUT in an aged store, the longest", 100_000, Figure.Longest(Write)),
-            Bar.AtMost("GET in an aged store, p99 against that of an idle one", 1.5, Figure.P99(Read), Figure.P99(Idle)),
+            Bar.AtMost("PUT in an aged store, maximum latency", 100_000, Figure.Longest(Write)),
+            Bar.AtMost("GET p99 in an aged store, under load vs. idle", 1.5, Figure.P99(Read), Figure.P99(Idle)),
         ])
     {
         IsLong = true,
@@ -57,7 +57,7 @@ internal static class AgedBars
     private static Task RewriteHalfAsync(BarScale scale, OfflineFill fill, CancellationToken cancellationToken)
         => fill.AddObjectsAsync(ListWorkload.KeysOf(scale.ManyKeys, hasDelimiter: false).Where((_, number) => number % 2 == 0), cancellationToken);
 
-    /// <summary>A probe that needs what an earlier one of its group has shown.</summary>
+    /// <summary>A probe that depends on the result of an earlier probe in its group.</summary>
     private sealed class StepProbe(string name, Func<Action<string>, CancellationToken, Task<LoadResult>> run) : IProbe
     {
         public string Name => name;

@@ -4,7 +4,7 @@ using BleepStore.Benchmarks.Spikes;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>Durable appends by a thread of this process.</summary>
+/// <summary>Measures durable appends on a single in-process thread.</summary>
 internal sealed class AppendProbe(string name, string directory, BarScale scale) : IProbe
 {
     public string Name => name;

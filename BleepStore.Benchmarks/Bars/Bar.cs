@@ -2,10 +2,10 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>A number that one probe shows.</summary>
+/// <summary>A metric read from a probe's result.</summary>
 internal sealed record Figure(string Probe, string Unit, Func<LoadResult, double> Read)
 {
-    /// <summary>Processor time of the server per operation.</summary>
+    /// <summary>Server CPU time per operation.</summary>
     public static Figure Cpu(string probe) => new(probe, "µs CPU", result => result.CpuMicrosecondsPerOperation ?? 0);
 
     public static Figure Rate(string probe) => new(probe, "/s", result => result.OperationsPerSecond);
@@ -20,29 +20,29 @@ internal sealed record Figure(string Probe, string Unit, Func<LoadResult, double
 
     public static Figure Longest(string probe) => new(probe, "µs at most", result => result.Latency.Max);
 
-    /// <summary>The most that was resident, over what was before the run.</summary>
+    /// <summary>Peak resident memory minus resident memory before the run.</summary>
     public static Figure AddedMemory(string probe) => new(probe, "MB added", result => ((result.PeakResidentBytes ?? 0) - (result.ResidentBeforeBytes ?? 0)) / 1e6);
 
     public static Figure Memory(string probe) => new(probe, "MB resident", result => (result.ResidentBytes ?? 0) / 1e6);
 }
 
-/// <summary>How a figure is held against its reference.</summary>
+/// <summary>How a metric is compared with its baseline.</summary>
 internal enum BarKind
 {
-    /// <summary>The figure divided by the reference.</summary>
+    /// <summary>The metric divided by the baseline.</summary>
     Ratio,
 
-    /// <summary>The figure less the reference.</summary>
+    /// <summary>The metric minus the baseline.</summary>
     Difference,
 
-    /// <summary>The figure alone; there is no reference.</summary>
+    /// <summary>The metric itself, with no baseline.</summary>
     Value,
 }
 
-/// <summary>What a figure of the store must be: at most, or at least, so many times another one of the same rounds.</summary>
+/// <summary>A performance target: an upper or lower limit on a metric, optionally relative to a baseline measured in the same rounds.</summary>
 internal sealed record Bar(string Text, Figure Figure, Figure? Reference, BarKind Kind, double Limit, bool IsAtMost)
 {
-    /// <summary>The peer that the bar is for; null for a bar that needs none of a kind.</summary>
+    /// <summary>The peer product that this target applies to, or null if it always applies.</summary>
     public PeerKind? Peer { get; init; }
 
     public static Bar AtMost(string text, double limit, Figure figure, Figure reference) => new(text, figure, reference, BarKind.Ratio, limit, IsAtMost: true);
@@ -55,7 +55,7 @@ internal sealed record Bar(string Text, Figure Figure, Figure? Reference, BarKin
 
     public static Bar AddsAtMost(string text, double limit, Figure figure, Figure reference) => new(text, figure, reference, BarKind.Difference, limit, IsAtMost: true);
 
-    /// <summary>Holds the medians of the rounds against the limit; null when a probe of it was not run, for want of a peer.</summary>
+    /// <summary>Compares the median results with the limit. Returns null if a required probe was skipped because no peer was configured.</summary>
     public BarOutcome? Judge(IReadOnlyDictionary<string, LoadResult> medians)
     {
         if (!medians.TryGetValue(Figure.Probe, out var subject) || (Reference is not null && !medians.ContainsKey(Reference.Probe)))
@@ -75,6 +75,6 @@ internal sealed record Bar(string Text, Figure Figure, Figure? Reference, BarKin
     }
 }
 
-/// <summary>A bar and what was measured for it.</summary>
+/// <summary>A performance target and its measured result.</summary>
 internal sealed record BarOutcome(
     string Text, string Unit, double Figure, string? ReferenceName, double? Reference, BarKind Kind, double Measure, double Limit, bool IsAtMost, bool Holds);

@@ -4,7 +4,7 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What the bars are measured on: the store with its data directory, bare servers as they are asked for, and the peer if there is one.</summary>
+/// <summary>The benchmark environment: BleepStore and its data directory, baseline servers started on demand, and an optional peer.</summary>
 internal sealed class BarBed : IAsyncDisposable
 {
     private const string AccessKey = "bleepstore";
@@ -28,10 +28,10 @@ internal sealed class BarBed : IAsyncDisposable
 
     public LoadTarget Store => Target("store", _store!, isS3: true);
 
-    /// <summary>The directory that everything is written below.</summary>
+    /// <summary>The root directory for all benchmark data.</summary>
     public string DataDirectory => _directory;
 
-    /// <summary>Starts the store in a new directory below <paramref name="parent"/>, over what <paramref name="fill"/> puts into it.</summary>
+    /// <summary>Starts BleepStore in a new directory under <paramref name="parent"/>, seeded by <paramref name="fill"/>.</summary>
     public static async Task<BarBed> StartAsync(
         string? program, string parent, LoadTarget? peer, Func<OfflineFill, Task> fill, CancellationToken cancellationToken)
     {
@@ -39,7 +39,7 @@ internal sealed class BarBed : IAsyncDisposable
         var bed = new BarBed(program ?? Path.Combine(AppContext.BaseDirectory, "bleepstore"), directory, peer);
         try
         {
-            // The first start makes the bucket; then the store is filled while nobody serves it.
+            // Start the server once to create the bucket, then seed the store offline.
             await bed.StartStoreAsync(port: 0, cancellationToken);
             var port = bed._store!.Url.Port;
             await bed._store.DisposeAsync();
@@ -58,7 +58,7 @@ internal sealed class BarBed : IAsyncDisposable
         }
     }
 
-    /// <summary>Kills the store and starts it again; tells how long it took until it was ready.</summary>
+    /// <summary>Kills and restarts the server, and returns its startup time.</summary>
     public async Task<TimeSpan> RestartStoreAsync(CancellationToken cancellationToken)
     {
         var port = _store!.Url.Port;
@@ -67,7 +67,7 @@ internal sealed class BarBed : IAsyncDisposable
         return _store.ReadyAfter;
     }
 
-    /// <summary>A bare server of that name, started at its first use.</summary>
+    /// <summary>Returns the named baseline server, starting it on first use.</summary>
     public async Task<LoadTarget> SpikeAsync(string name, long sizeBytes, CancellationToken cancellationToken)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"{name}-{sizeBytes}");
@@ -83,7 +83,7 @@ internal sealed class BarBed : IAsyncDisposable
         return Target($"spike {name}", spike, isS3: false);
     }
 
-    /// <summary>A second store, all of whose blobs have files of their own; started at its first use.</summary>
+    /// <summary>Returns a second BleepStore server with packing disabled, starting it on first use.</summary>
     public async Task<LoadTarget> FileStoreAsync(CancellationToken cancellationToken)
     {
         var directory = Directory.CreateDirectory(Path.Combine(_directory, "files")).FullName;

@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>Makes the probes of the groups. A workload that several groups use is one, so that it is prepared once.</summary>
+/// <summary>Creates probes. Groups share workload instances so that each workload is prepared only once.</summary>
 internal sealed class BarContext(BarBed bed, BarScale scale, CancellationToken cancellationToken)
 {
     private readonly Dictionary<(string Target, string Name, WorkloadSettings Settings), Workload> _workloads = [];
@@ -15,30 +15,30 @@ internal sealed class BarContext(BarBed bed, BarScale scale, CancellationToken c
 
     public CancellationToken CancellationToken => cancellationToken;
 
-    /// <summary>The store under a workload.</summary>
+    /// <summary>Creates a probe that runs a named workload against BleepStore.</summary>
     public LoadProbe Store(
         string name, string workload, WorkloadSettings settings, int? connections = null, double? rate = null, TimeSpan? duration = null)
         => new(name, bed.Store, Workload(bed.Store, workload, settings), Settings(connections) with { Rate = rate, Duration = duration ?? scale.Duration });
 
-    /// <summary>The store under a workload that is in no catalog.</summary>
+    /// <summary>Creates a probe that runs a custom workload against BleepStore.</summary>
     public LoadProbe Store(string name, Func<RequestFactory, Workload> create, int? connections = null)
         => new(name, bed.Store, create(Requests(bed.Store)), Settings(connections) with { Duration = TimeSpan.FromMinutes(2), Requests = null });
 
-    /// <summary>The store without packs under a workload.</summary>
+    /// <summary>Creates a probe for BleepStore with packing disabled.</summary>
     public async Task<IProbe> FileStoreAsync(string name, string workload, WorkloadSettings settings)
     {
         var target = await bed.FileStoreAsync(cancellationToken);
         return new LoadProbe(name, target, Workload(target, workload, settings), Settings(null));
     }
 
-    /// <summary>A bare server under a workload.</summary>
+    /// <summary>Creates a probe for a baseline server.</summary>
     public async Task<IProbe> SpikeAsync(string name, string spike, string workload, WorkloadSettings settings)
     {
         var target = await bed.SpikeAsync(spike, settings.SizeBytes ?? 0, cancellationToken);
         return new LoadProbe(name, target, Workload(target, workload, settings), Settings(null));
     }
 
-    /// <summary>The peer under a workload; nothing when there is no peer.</summary>
+    /// <summary>Creates a probe for the peer, if one is configured.</summary>
     public IEnumerable<IProbe> Peer(string name, string workload, WorkloadSettings settings)
     {
         if (bed.Peer is not { } peer)

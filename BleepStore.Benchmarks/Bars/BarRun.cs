@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Reports;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What a run of the bars showed.</summary>
+/// <summary>The results of a performance target run.</summary>
 internal sealed record BarReport(
     IReadOnlyList<BarOutcome> Outcomes,
     IReadOnlyList<(string Name, LoadResult Result)> Medians,
@@ -12,7 +12,7 @@ internal sealed record BarReport(
     public long Errors => Medians.Sum(entry => entry.Result.Errors);
 }
 
-/// <summary>Runs groups of bars one after the other.</summary>
+/// <summary>Runs performance target groups sequentially.</summary>
 internal static class BarRun
 {
     public static async Task<BarReport> RunAsync(

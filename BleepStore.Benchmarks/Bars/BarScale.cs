@@ -1,11 +1,11 @@
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>How large everything is in a run of the bars, and how long each measurement takes.</summary>
+/// <summary>Data sizes and durations for a performance target run.</summary>
 internal sealed record BarScale
 {
     private const long MiB = 1 << 20;
 
-    /// <summary>Requests of one measurement: with so few of them figures mean nothing, and no bar is judged. Null for as many as the time allows.</summary>
+    /// <summary>The request limit per measurement, or null for no limit. Limited runs are too short to be meaningful, so they print no verdicts.</summary>
     public int? Requests { get; init; }
 
     public int Rounds { get; init; } = 5;
@@ -13,47 +13,47 @@ internal sealed record BarScale
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// What is measured is a store that has run for a while: in its first seconds of a new load, a fifth of the processor's time compiles once more what
-    /// is called most, and of requests that take milliseconds there are few in a second.
+    /// The time allowed to reach a steady state. Tiered compilation uses a fifth of the CPU during the first seconds of a new workload, and slow
+    /// requests take longer to trigger it.
     /// </summary>
     public TimeSpan Warmup { get; init; } = TimeSpan.FromSeconds(10);
 
     public int Connections { get; init; } = 16;
 
-    /// <summary>Objects of 1 KiB that are read.</summary>
+    /// <summary>The number of 1 KiB objects to read.</summary>
     public int ReadKeys { get; init; } = 10_000;
 
-    /// <summary>Objects of 1 KiB that are written in one round, before their keys come again.</summary>
+    /// <summary>The number of 1 KiB objects written per round before keys are reused.</summary>
     public int WrittenKeys { get; init; } = 40_000;
 
-    /// <summary>Objects of 64 KiB and of 1 MiB.</summary>
+    /// <summary>The number of objects in the 64 KiB and 1 MiB workloads.</summary>
     public int LargerKeys { get; init; } = 500;
 
     public long LargeBytes { get; init; } = 64 * MiB;
 
     public long HugeBytes { get; init; } = 1024 * MiB;
 
-    /// <summary>Keys that are deleted one by one in one round.</summary>
+    /// <summary>The number of keys deleted individually per round.</summary>
     public int DeletedKeys { get; init; } = 5_000;
 
-    /// <summary>Keys that are deleted by the thousand in one round.</summary>
+    /// <summary>The number of keys deleted per round in batches of 1,000.</summary>
     public int BatchDeletedKeys { get; init; } = 20_000;
 
     public int ListKeys { get; init; } = 100_000;
 
     public int FewListKeys { get; init; } = 10_000;
 
-    /// <summary>Keys of the stores that take long to fill.</summary>
+    /// <summary>The number of keys seeded for long-running groups.</summary>
     public int ManyKeys { get; init; } = 10_000_000;
 
-    /// <summary>How long an aged store is driven.</summary>
+    /// <summary>The duration of the aged store workload.</summary>
     public TimeSpan AgedDuration { get; init; } = TimeSpan.FromMinutes(10);
 
     public int FewParts { get; init; } = 64;
 
     public int ManyParts { get; init; } = 10_000;
 
-    /// <summary>Everything once and small: it shows that nothing errs, not what anything costs.</summary>
+    /// <summary>A smoke test scale that detects errors but does not produce meaningful timings.</summary>
     public static BarScale Short { get; } = new()
     {
         Requests = 20,

@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>A probe that is run while another one drives the same server; what that one errs counts too, its figures do not.</summary>
+/// <summary>Runs a probe under background load. The result includes the background load's errors but not its measurements.</summary>
 internal sealed class BesideProbe(IProbe measured, IProbe beside) : IProbe
 {
     public string Name => measured.Name;

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>A server that runs as a child while it is measured, and is killed at the end.</summary>
+/// <summary>A server child process that is killed on disposal.</summary>
 internal sealed class ChildServer : IAsyncDisposable
 {
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
@@ -23,10 +23,10 @@ internal sealed class ChildServer : IAsyncDisposable
 
     public int ProcessId => _process.Id;
 
-    /// <summary>From the start of the process until its ready file was seen.</summary>
+    /// <summary>The time from process start until the ready file appeared.</summary>
     public TimeSpan ReadyAfter { get; private set; }
 
-    /// <summary>Starts a program that takes <c>--ready-file</c>, and waits until that is there.</summary>
+    /// <summary>Starts a program that supports <c>--ready-file</c> and waits for the file.</summary>
     public static async Task<ChildServer> StartAsync(
         string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string> environment, string readyFile, CancellationToken cancellationToken)
     {
@@ -59,7 +59,7 @@ internal sealed class ChildServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Kills it: the store is made for that, and the others keep nothing.</summary>
+    /// <summary>Kills the process. BleepStore is crash-safe, and the baseline servers' data is disposable.</summary>
     public async ValueTask DisposeAsync()
     {
         _process.Kill();

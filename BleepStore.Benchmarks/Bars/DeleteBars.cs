@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What deleting may cost.</summary>
+/// <summary>Performance targets for deletes.</summary>
 internal static class DeleteBars
 {
     private const string Put = "PUT 1 KiB";

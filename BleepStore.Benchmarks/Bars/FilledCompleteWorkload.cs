@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>CompleteMultipartUpload of uploads that an <see cref="OfflineFill"/> made, some in every run.</summary>
+/// <summary>Completes a batch of uploads seeded by <see cref="OfflineFill"/> in each run.</summary>
 internal sealed class FilledCompleteWorkload(RequestFactory requests, IReadOnlyList<FilledUpload> uploads, int perRun) : Workload
 {
     private int _used;

@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What listing may cost: the same wherever the page begins and however many keys there are.</summary>
+/// <summary>Performance targets for listing. Cost should not depend on the page position or the number of keys.</summary>
 internal static class ListBars
 {
     private const double WritesPerSecond = 1000;
@@ -26,9 +26,9 @@ internal static class ListBars
                 context.Store(End, "list", At(context.Scale, ListPosition.End)),
             ]),
             [
-                Bar.AtMost("LIST of 1,000 among 100,000", 2000, Figure.Cpu(Start)),
-                Bar.AtMost("LIST in the middle, against the start", 1.15, Figure.Cpu(Middle), Figure.Cpu(Start)),
-                Bar.AtMost("LIST at the end, against the start", 1.15, Figure.Cpu(End), Figure.Cpu(Start)),
+                Bar.AtMost("LIST 1,000 of 100,000 keys", 2000, Figure.Cpu(Start)),
+                Bar.AtMost("LIST middle page vs. first page", 1.15, Figure.Cpu(Middle), Figure.Cpu(Start)),
+                Bar.AtMost("LIST last page vs. first page", 1.15, Figure.Cpu(End), Figure.Cpu(Start)),
             ])
         {
             Fills = [FillFlatAsync],
@@ -38,7 +38,7 @@ internal static class ListBars
                 context.Store(Many, "list", Delimited(context.Scale.ListKeys)),
                 context.Store(Few, "list", Delimited(context.Scale.FewListKeys)),
             ]),
-            [Bar.AtMost("LIST of 100 prefixes of 100,000 keys, against 10,000", 1.3, Figure.Cpu(Many), Figure.Cpu(Few))])
+            [Bar.AtMost("LIST 100 prefixes, 100,000 vs. 10,000 keys", 1.3, Figure.Cpu(Many), Figure.Cpu(Few))])
         {
             Fills = [FillTreesAsync],
         },
@@ -49,7 +49,7 @@ internal static class ListBars
                     context.Store(Busy, "list", At(context.Scale, ListPosition.Middle), connections: 1),
                     context.Store("PUT 1 KiB, 1,000/s", "put", WriteBars.Small(context.Scale), rate: WritesPerSecond)),
             ]),
-            [Bar.AtMost("LIST while 1,000 objects are written a second, against none", 1.3, Figure.Median(Busy), Figure.Median(Quiet))])
+            [Bar.AtMost("LIST during 1,000 writes/s vs. idle", 1.3, Figure.Median(Busy), Figure.Median(Quiet))])
         {
             Fills = [FillFlatAsync],
         },
@@ -58,7 +58,7 @@ internal static class ListBars
                 context.Store(Large, "list", At(context.Scale, ListPosition.Middle) with { Keys = context.Scale.ManyKeys }),
                 context.Store(Middle, "list", At(context.Scale, ListPosition.Middle)),
             ]),
-            [Bar.AtMost("LIST among 10 million, against 100,000", 1.3, Figure.Cpu(Large), Figure.Cpu(Middle))])
+            [Bar.AtMost("LIST with 10 million vs. 100,000 keys", 1.3, Figure.Cpu(Large), Figure.Cpu(Middle))])
         {
             IsLong = true,
             Fills = [FillFlatAsync, FillManyAsync],
@@ -72,7 +72,7 @@ internal static class ListBars
     private static Task FillFlatAsync(BarScale scale, OfflineFill fill, CancellationToken cancellationToken)
         => fill.AddObjectsAsync(ListWorkload.KeysOf(scale.ListKeys, hasDelimiter: false), cancellationToken);
 
-    /// <summary>The millions of keys that the long bars share.</summary>
+    /// <summary>Seeds the large key set shared by the long-running groups.</summary>
     public static Task FillManyAsync(BarScale scale, OfflineFill fill, CancellationToken cancellationToken)
         => fill.AddObjectsAsync(ListWorkload.KeysOf(scale.ManyKeys, hasDelimiter: false), cancellationToken);
 

@@ -3,10 +3,10 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What the store's memory is, at once or when it has been left alone for a while.</summary>
+/// <summary>Measures the server's resident memory after an optional idle period.</summary>
 /// <param name="name">Name of the probe.</param>
-/// <param name="bed">Where the store runs.</param>
-/// <param name="rest">How long nobody asks for anything before.</param>
+/// <param name="bed">The benchmark environment.</param>
+/// <param name="rest">The idle time before measuring.</param>
 internal sealed class MemoryProbe(string name, BarBed bed, TimeSpan rest) : IProbe
 {
     public string Name => name;

@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What multipart uploads may cost.</summary>
+/// <summary>Performance targets for multipart uploads.</summary>
 internal static class MultipartBars
 {
     private const int FewPerRound = 20;

@@ -8,18 +8,18 @@ using BleepStore.Metadata.Sqlite;
 namespace BleepStore.Benchmarks.Bars;
 
 /// <summary>
-/// Fills a store with rows while no server runs, by the store's own commands: what would take an hour of requests takes seconds. The rows name blobs that
-/// do not exist, so only what never reads a body may be measured on them.
+/// Seeds an offline store with metadata commands, which is much faster than sending requests. The rows reference nonexistent blobs, so they suit only
+/// workloads that never read object data.
 /// </summary>
 internal sealed class OfflineFill(string databasePath, string bucket, string accountId) : IAsyncDisposable
 {
     private const int BatchCount = 2000;
     private const string ETag = "0123456789abcdef0123456789abcdef";
 
-    /// <summary>What every part and object has, as Complete names it.</summary>
+    /// <summary>The ETag of every seeded part and object, quoted for CompleteMultipartUpload.</summary>
     public const string QuotedETag = $"\"{ETag}\"";
 
-    // No boot of a real store has this number.
+    // A boot number that a real store never uses.
     private const ulong ForeignBoot = uint.MaxValue;
 
     private readonly SqliteMetadataStore _store = new(new SqliteMetadataOptions { Path = Path.GetDirectoryName(databasePath)!, ReserveBytes = 0 });
@@ -37,7 +37,7 @@ internal sealed class OfflineFill(string databasePath, string bucket, string acc
         }), cancellationToken);
     }
 
-    /// <summary>Adds an open upload with all of its parts, which are as small as S3 lets them be.</summary>
+    /// <summary>Adds an in-progress upload whose parts have the minimum size that S3 allows.</summary>
     public async Task AddUploadAsync(OpenUpload upload, int parts, CancellationToken cancellationToken)
     {
         const long partBytes = 5 << 20;
@@ -59,7 +59,7 @@ internal sealed class OfflineFill(string databasePath, string bucket, string acc
     private AccessControlList Acl => new(accountId, [new AclGrant(GranteeKind.CanonicalUser, accountId, AclPermission.FullControl)]);
 
     private async Task<long> BucketIdAsync(CancellationToken cancellationToken)
-        => (await _store.FindBucketAsync(bucket, cancellationToken))?.BucketId ?? throw new Load.LoadException($"There is no bucket {bucket}.");
+        => (await _store.FindBucketAsync(bucket, cancellationToken))?.BucketId ?? throw new Load.LoadException($"Bucket '{bucket}' does not exist.");
 
     private async Task ExecuteAllAsync(IEnumerable<MetadataCommand<WriteOutcome>> commands, CancellationToken cancellationToken)
     {
@@ -69,7 +69,7 @@ internal sealed class OfflineFill(string databasePath, string bucket, string acc
             {
                 if (outcome.Status != WriteStatus.Done)
                 {
-                    throw new Load.LoadException($"A row could not be added: {outcome.Status}.");
+                    throw new Load.LoadException($"Failed to insert a metadata row: {outcome.Status}.");
                 }
             }
         }
@@ -79,10 +79,10 @@ internal sealed class OfflineFill(string databasePath, string bucket, string acc
         => [new Segment(SegmentKind.Blob, new UInt128(ForeignBoot, ++_blobs), "local", "", lengthBytes, lengthBytes)];
 }
 
-/// <summary>An open upload whose parts are there, and their ETags.</summary>
+/// <summary>A seeded multipart upload and its part ETags.</summary>
 internal sealed record FilledUpload(OpenUpload Upload, IReadOnlyList<string> ETags)
 {
-    /// <summary>The ids that the fill gives, so that they are known before the store runs.</summary>
+    /// <summary>Returns a deterministic key and upload ID, so that the seeder and the workload agree on them.</summary>
     public static OpenUpload IdOf(int parts, int number) => new(
         string.Create(CultureInfo.InvariantCulture, $"filled/{parts}/{number:d4}"),
         string.Create(CultureInfo.InvariantCulture, $"{parts:x16}{number:x32}"));

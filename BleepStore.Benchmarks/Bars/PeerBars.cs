@@ -1,6 +1,6 @@
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>Which server the peer is: each has its own bars.</summary>
+/// <summary>The S3 product used for comparison. Each has its own performance targets.</summary>
 internal enum PeerKind
 {
     Other,
@@ -8,7 +8,7 @@ internal enum PeerKind
     Ceph,
 }
 
-/// <summary>Makes bars that count against one kind of peer, and against others are only shown.</summary>
+/// <summary>Creates performance targets relative to a peer product.</summary>
 internal static class PeerBars
 {
     public static Bar CephAtMost(string text, double limit, Figure figure, Figure reference) => Bar.AtMost(text, limit, figure, reference) with { Peer = PeerKind.Ceph };
@@ -17,6 +17,6 @@ internal static class PeerBars
 
     public static Bar MinioAtLeast(string text, double limit, Figure figure, Figure reference) => Bar.AtLeast(text, limit, figure, reference) with { Peer = PeerKind.Minio };
 
-    /// <summary>A ratio without a limit.</summary>
+    /// <summary>Creates an informational ratio with no limit.</summary>
     public static Bar Shown(string text, Figure figure, Figure reference) => Bar.AtMost(text, double.PositiveInfinity, figure, reference);
 }

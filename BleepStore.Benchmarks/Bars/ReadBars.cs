@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What reading may cost.</summary>
+/// <summary>Performance targets for reads.</summary>
 internal static class ReadBars
 {
     private const long KiB = 1 << 10;
@@ -32,7 +32,7 @@ internal static class ReadBars
                 context.Store(Head, "head", Small(context.Scale)),
                 await context.SpikeAsync("bare HEAD", "noop", "head", Small(context.Scale) with { SizeBytes = 0 }),
             ],
-            [Bar.AtMost("HEAD, against bare Kestrel that does nothing", 3, Figure.Cpu(Head), Figure.Cpu("bare HEAD"))]),
+            [Bar.AtMost("HEAD vs. bare Kestrel with an empty response", 3, Figure.Cpu(Head), Figure.Cpu("bare HEAD"))]),
         new("get-1m", async context =>
             [
                 context.Store(Get1M, "get", Medium(context.Scale)),
@@ -57,7 +57,7 @@ internal static class ReadBars
                 context.Store(Range, "range", new WorkloadSettings { SizeBytes = context.Scale.HugeBytes }),
                 context.Store(Get1K, "get", Small(context.Scale)),
             ]),
-            [Bar.AtMost("GET of 4 KiB at random places of 1 GiB, against GET 1 KiB", 1.4, Figure.Cpu(Range), Figure.Cpu(Get1K))]),
+            [Bar.AtMost("GET random 4 KiB ranges of 1 GiB vs. GET 1 KiB", 1.4, Figure.Cpu(Range), Figure.Cpu(Get1K))]),
     ];
 
     private static WorkloadSettings Small(BarScale scale) => new() { SizeBytes = KiB, Keys = scale.ReadKeys };

@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>Kills the store and starts it again: the time until it is ready is the time of the one operation, and its memory is what it has then.</summary>
+/// <summary>Kills and restarts the server, then reports its idle memory. Startup time is reported as the latency of a single operation.</summary>
 internal sealed class StartProbe(string name, BarBed bed, BarScale scale) : IProbe
 {
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(1);

@@ -4,7 +4,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Bars;
 
-/// <summary>What durable writing may cost.</summary>
+/// <summary>Performance targets for durable writes.</summary>
 internal static class WriteBars
 {
     private const long KiB = 1 << 10;
@@ -25,7 +25,7 @@ internal static class WriteBars
                 .. context.Peer("peer PUT 1 KiB", "put", Small(context.Scale)),
             ],
             [
-                Bar.AtLeast("PUT 1 KiB, against bodies in rows of SQLite", 0.7, Figure.Rate(Put1K), Figure.Rate("rows with bodies")),
+                Bar.AtLeast("PUT 1 KiB vs. bare SQLite inserts", 0.7, Figure.Rate(Put1K), Figure.Rate("rows with bodies")),
                 PeerBars.CephAtLeast("PUT 1 KiB, against Ceph", 8, Figure.Rate(Put1K), Figure.Rate("peer PUT 1 KiB")),
                 PeerBars.MinioAtLeast("PUT 1 KiB, against MinIO, which does not sync", 4, Figure.Rate(Put1K), Figure.Rate("peer PUT 1 KiB")),
             ]),
@@ -41,7 +41,7 @@ internal static class WriteBars
                 await context.FileStoreAsync("the same without packs", "put", Middle(context.Scale)),
                 await context.SpikeAsync("bare, a durable file each", "file", "put", Middle(context.Scale)),
             ],
-            [Bar.AtLeast("PUT 64 KiB in packs, against a durable file each", 2, Figure.Rate(Put64K), Figure.Rate("the same without packs"))]),
+            [Bar.AtLeast("PUT 64 KiB, packed vs. one file per object", 2, Figure.Rate(Put64K), Figure.Rate("the same without packs"))]),
         new("put-1m", async context =>
             [
                 context.Store(Put1M, "put", Medium(context.Scale)),
@@ -64,14 +64,14 @@ internal static class WriteBars
                 context.Store($"{Put1M}, CRC64NVME", "put", Proven(context.Scale, UploadForm.Unsigned, Crc.Crc64Nvme)),
             ]),
             [
-                Bar.AddsAtMost("SHA-256 of 1 MiB adds", 600, Figure.Cpu($"{Put1M}, SHA-256"), Figure.Cpu(Unsigned)),
+                Bar.AddsAtMost("SHA-256 overhead for 1 MiB", 600, Figure.Cpu($"{Put1M}, SHA-256"), Figure.Cpu(Unsigned)),
                 Bar.AtMost("CRC32 of 1 MiB, against none", 1.03, Figure.Cpu($"{Put1M}, CRC32"), Figure.Cpu(Unsigned)),
                 Bar.AtMost("CRC32C of 1 MiB, against none", 1.03, Figure.Cpu($"{Put1M}, CRC32C"), Figure.Cpu(Unsigned)),
                 Bar.AtMost("CRC64NVME of 1 MiB, against none", 1.03, Figure.Cpu($"{Put1M}, CRC64NVME"), Figure.Cpu(Unsigned)),
             ]),
     ];
 
-    /// <summary>1 KiB, as the bars of other groups refer to it.</summary>
+    /// <summary>The 1 KiB write settings, shared with other groups.</summary>
     public static WorkloadSettings Small(BarScale scale) => new() { SizeBytes = KiB, Keys = scale.WrittenKeys };
 
     private static WorkloadSettings Middle(BarScale scale) => new() { SizeBytes = 64 * KiB, Keys = scale.LargerKeys };

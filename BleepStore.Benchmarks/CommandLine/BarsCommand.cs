@@ -4,11 +4,11 @@ using BleepStore.Benchmarks.Reports;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary><c>bars</c>: starts the store and the bare servers, and holds the one against the others.</summary>
+/// <summary><c>bars</c>: compares BleepStore with baseline servers and checks the performance targets.</summary>
 internal sealed class BarsCommand : Command
 {
     public BarsCommand()
-        : base("bars", "Starts BleepStore and bare servers, and holds their figures against the bars. Exit code 1 when any request failed.")
+        : base("bars", "Start BleepStore and baseline servers, and check the performance targets. Exits 1 if any request fails.")
     {
         var options = new BarsOptions();
         foreach (var option in options.All)

@@ -4,7 +4,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary>What one call of <c>bars</c> asks for.</summary>
+/// <summary>The parsed arguments of <c>bars</c>.</summary>
 internal sealed record BarsArguments(
     string Directory, string? Program, IReadOnlyList<BarGroup> Groups, BarScale Scale, LoadTarget? Peer, PeerKind PeerKind, ReportFiles Reports);
 
@@ -14,24 +14,24 @@ internal sealed class BarsOptions
     private readonly Option<DirectoryInfo> _data = new("--data")
     {
         HelpName = "DIR",
-        Description = "Where the servers' files lie while they run: on a journaled file system (see mkdisk.sh), or PUT figures mean nothing",
+        Description = "Directory for temporary server data. PUT results are meaningful only on a journaled file system (see mkdisk.sh)",
         Required = true,
     };
 
-    private readonly Option<FileInfo?> _server = new("--server") { HelpName = "FILE", Description = "The store's program (default: the one of this build)" };
+    private readonly Option<FileInfo?> _server = new("--server") { HelpName = "FILE", Description = "Server executable (default: the one from this build)" };
     private readonly Option<string[]> _only = new("--only")
     {
         HelpName = "NAMES",
-        Description = $"These, separated by commas: {string.Join(", ", BarCatalog.Groups.Select(group => group.IsLong ? $"{group.Name} (long)" : group.Name))}",
+        Description = $"Comma-separated groups to run: {string.Join(", ", BarCatalog.Groups.Select(group => group.IsLong ? $"{group.Name} (long)" : group.Name))}",
         CustomParser = result => result.Tokens.SelectMany(token => token.Value.Split(',')).ToArray(),
         DefaultValueFactory = _ => [],
     };
 
-    private readonly Option<bool> _short = new("--short") { Description = "Everything once and small: shows whether anything errs, not what anything costs" };
-    private readonly Option<double?> _seconds = new("--seconds") { HelpName = "N", Description = "Time of one measurement (default: 3)" };
-    private readonly Option<int?> _rounds = new("--rounds") { HelpName = "N", Description = "Measurements of each, in turn (default: 5)" };
-    private readonly Option<Uri?> _peer = new("--peer") { HelpName = "URL", Description = "Another S3 server for the same rounds", CustomParser = UrlParser.Parse };
-    private readonly Option<PeerKind> _peerKind = new("--peer-kind") { HelpName = "KIND", Description = "minio or ceph: whose bars count (default: other, none)" };
+    private readonly Option<bool> _short = new("--short") { Description = "Run a quick smoke test that checks for errors only" };
+    private readonly Option<double?> _seconds = new("--seconds") { HelpName = "N", Description = "Seconds per measurement (default: 3)" };
+    private readonly Option<int?> _rounds = new("--rounds") { HelpName = "N", Description = "Number of interleaved rounds (default: 5)" };
+    private readonly Option<Uri?> _peer = new("--peer") { HelpName = "URL", Description = "Another S3 server to compare with", CustomParser = UrlParser.Parse };
+    private readonly Option<PeerKind> _peerKind = new("--peer-kind") { HelpName = "KIND", Description = "Peer-specific targets to apply: minio, ceph or other (default: other)" };
     private readonly EndpointOptions _peerServer = new("peer-");
     private readonly ReportOptions _reports = new();
 
@@ -39,7 +39,7 @@ internal sealed class BarsOptions
     {
         foreach (var name in result.GetValueOrDefault<string[]>()!.Where(name => BarCatalog.Groups.All(group => group.Name != name)))
         {
-            result.AddError($"There are no bars '{name}'.");
+            result.AddError($"Unknown benchmark group '{name}'. See --help for the available groups.");
         }
     });
 

@@ -15,7 +15,7 @@ internal sealed class ByteSizeOption : Option<long>
         {
             if (!ByteSizes.TryParse(result.Tokens[0].Value, out var value))
             {
-                result.AddError($"{name}: '{result.Tokens[0].Value}' is no size such as 64KiB.");
+                result.AddError($"{name}: '{result.Tokens[0].Value}' is not a valid size. Use a value such as 64KiB.");
             }
 
             return value;

@@ -4,18 +4,18 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary>The options that say where an S3 server is, with whose keys it is asked, and which processes it has.</summary>
-/// <param name="prefix">Before every option's name: empty, or <c>peer-</c>.</param>
+/// <summary>Options for an S3 server's credentials, region, bucket and process IDs.</summary>
+/// <param name="prefix">The option name prefix: empty or <c>peer-</c>.</param>
 internal sealed class EndpointOptions(string prefix)
 {
     private readonly Option<string> _accessKey = new($"--{prefix}access-key") { HelpName = "KEY", DefaultValueFactory = _ => "bleepstore" };
     private readonly Option<string> _secretKey = new($"--{prefix}secret-key") { HelpName = "KEY", DefaultValueFactory = _ => "bleepstore-secret" };
     private readonly Option<string> _region = new($"--{prefix}region") { HelpName = "NAME", DefaultValueFactory = _ => "us-east-1" };
-    private readonly Option<string> _bucket = new($"--{prefix}bucket") { HelpName = "NAME", Description = "Made where it is missing", DefaultValueFactory = _ => "benchmark" };
+    private readonly Option<string> _bucket = new($"--{prefix}bucket") { HelpName = "NAME", Description = "Bucket to use (created if missing)", DefaultValueFactory = _ => "benchmark" };
     private readonly Option<int[]> _processes = new($"--{prefix}pid")
     {
         HelpName = "ID",
-        Description = "A process of that server, for what it costs; several may be given",
+        Description = "Server process IDs, for measuring CPU and memory use",
         AllowMultipleArgumentsPerToken = true,
     };
 

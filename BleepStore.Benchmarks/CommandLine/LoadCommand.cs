@@ -5,11 +5,11 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary><c>load ENDPOINT</c>: drives any S3 server, or two in turn, with one workload and shows what that gave.</summary>
+/// <summary><c>load ENDPOINT</c>: runs a workload against one S3 server, or alternates between two, and reports the results.</summary>
 internal sealed class LoadCommand : Command
 {
     public LoadCommand()
-        : base("load", "Drives an S3 server with one kind of requests. Exit code 1 when any of them failed.")
+        : base("load", "Run a workload against an S3 server. Exits 1 if any request fails.")
     {
         var options = new LoadOptions();
         Arguments.Add(options.Url);

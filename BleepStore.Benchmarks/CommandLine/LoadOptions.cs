@@ -4,50 +4,50 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary>What one call of <c>load</c> asks for.</summary>
+/// <summary>The parsed arguments of <c>load</c>.</summary>
 internal sealed record LoadArguments(
     IReadOnlyList<LoadTarget> Targets, string WorkloadName, WorkloadSettings Workload, LoadSettings Settings, int Rounds, ReportFiles Reports);
 
-/// <summary>The options of <c>load</c>, and what they stand for.</summary>
+/// <summary>The options of <c>load</c>.</summary>
 internal sealed class LoadOptions
 {
     private readonly EndpointOptions _server = new("");
     private readonly EndpointOptions _peerServer = new("peer-");
     private readonly ReportOptions _reports = new();
-    private readonly Option<Uri?> _peer = new("--peer") { HelpName = "URL", Description = "Another S3 server, driven in turn with the first", CustomParser = UrlParser.Parse };
+    private readonly Option<Uri?> _peer = new("--peer") { HelpName = "URL", Description = "Another S3 server to compare with, in alternating runs", CustomParser = UrlParser.Parse };
     private readonly Option<string> _workload = new("--workload") { HelpName = "NAME", DefaultValueFactory = _ => "get" };
-    private readonly ByteSizeOption _size = new("--size", "1KiB") { Description = "Bytes of an object" };
-    private readonly Option<int?> _keys = new("--keys") { HelpName = "N", Description = "Objects, or uploads (default: 20,000, fewer if they are large)" };
+    private readonly ByteSizeOption _size = new("--size", "1KiB") { Description = "Object size" };
+    private readonly Option<int?> _keys = new("--keys") { HelpName = "N", Description = "Number of objects or uploads (default: 20,000; fewer for large objects)" };
     private readonly Option<string> _form = new("--form")
     {
         HelpName = "FORM",
-        Description = "presigned, unsigned (header), sha256 (header), signed-chunks or trailer",
+        Description = "Signing mode: presigned, unsigned (header), sha256 (header), signed-chunks or trailer",
         DefaultValueFactory = _ => "presigned",
     };
 
     private readonly Option<string> _checksum = new("--checksum")
     {
         HelpName = "NAME",
-        Description = "crc32, crc32c, crc64nvme or none: in a header, or in the trailer (default there: crc32)",
+        Description = "Upload checksum: crc32, crc32c, crc64nvme or none (--form trailer defaults to crc32)",
         DefaultValueFactory = _ => "none",
     };
 
-    private readonly Option<ListPosition> _at = new("--at") { HelpName = "PLACE", Description = "Where a page begins: start, middle or end" };
+    private readonly Option<ListPosition> _at = new("--at") { HelpName = "PLACE", Description = "List page position: start, middle or end" };
     private readonly Option<bool> _delimiter = new("--delimiter") { Description = "List common prefixes" };
-    private readonly Option<int> _parts = new("--parts") { HelpName = "N", Description = "Parts of an upload", DefaultValueFactory = _ => 64 };
-    private readonly ByteSizeOption _partSize = new("--part-size", "5MiB") { Description = "Bytes of a part" };
+    private readonly Option<int> _parts = new("--parts") { HelpName = "N", Description = "Parts per upload", DefaultValueFactory = _ => 64 };
+    private readonly ByteSizeOption _partSize = new("--part-size", "5MiB") { Description = "Part size" };
     private readonly Option<int> _connections = new("--connections") { HelpName = "N", DefaultValueFactory = _ => 16 };
     private readonly Option<double?> _rate = new("--rate")
     {
         HelpName = "N",
-        Description = "Requests a second, sent when they are due; times count from then. Without it, the next is sent when the last is answered",
+        Description = "Requests per second; latency is measured from the scheduled send time (default: send as soon as the previous response arrives)",
     };
 
-    private readonly Option<double> _seconds = new("--seconds") { HelpName = "N", Description = "Time that is counted", DefaultValueFactory = _ => 10 };
-    private readonly Option<double> _warmup = new("--warmup") { HelpName = "N", Description = "Seconds before it", DefaultValueFactory = _ => 2 };
-    private readonly Option<int?> _requests = new("--requests") { HelpName = "N", Description = "Ends after so many requests, all of them counted" };
-    private readonly Option<int?> _rounds = new("--rounds") { HelpName = "N", Description = "Runs of each server (default: 1, with a peer 5)" };
-    private readonly Option<bool> _unprepared = new("--unprepared") { Description = "Everything is there already, or the server is a spike" };
+    private readonly Option<double> _seconds = new("--seconds") { HelpName = "N", Description = "Measurement time in seconds", DefaultValueFactory = _ => 10 };
+    private readonly Option<double> _warmup = new("--warmup") { HelpName = "N", Description = "Warmup time in seconds", DefaultValueFactory = _ => 2 };
+    private readonly Option<int?> _requests = new("--requests") { HelpName = "N", Description = "Stop after this many requests and skip the warmup" };
+    private readonly Option<int?> _rounds = new("--rounds") { HelpName = "N", Description = "Runs per server (default: 1, or 5 with --peer)" };
+    private readonly Option<bool> _unprepared = new("--unprepared") { Description = "Skip setup, for existing data or a baseline (spike) server" };
 
     public LoadOptions()
     {
@@ -57,7 +57,7 @@ internal sealed class LoadOptions
         _checksum.AcceptOnlyFromAmong("none", "crc32", "crc32c", "crc64nvme");
     }
 
-    public Argument<Uri?> Url { get; } = new("ENDPOINT") { Description = "URL of the server; requests are in path style", CustomParser = UrlParser.Parse };
+    public Argument<Uri?> Url { get; } = new("ENDPOINT") { Description = "Server URL (uses path-style requests)", CustomParser = UrlParser.Parse };
 
     public IEnumerable<Option> All =>
     [

@@ -4,13 +4,13 @@ using BleepStore.Benchmarks.Micro;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary><c>micro</c>: the inner loops, measured by BenchmarkDotNet, whose own arguments follow.</summary>
+/// <summary><c>micro</c>: runs microbenchmarks, passing the remaining arguments to BenchmarkDotNet.</summary>
 internal sealed class MicroCommand : Command
 {
     private static readonly IReadOnlyList<string> All = ["--filter", "*"];
 
     public MicroCommand()
-        : base("micro", "Measures inner loops with BenchmarkDotNet: --filter '*Signature*', --list flat, …")
+        : base("micro", "Run microbenchmarks. Accepts BenchmarkDotNet arguments, such as --filter '*Signature*' or --list flat.")
     {
         TreatUnmatchedTokensAsErrors = false;
         SetAction(parsed =>

@@ -4,13 +4,13 @@ using BleepStore.Benchmarks.Spikes;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary><c>postgres CONNECTION</c>: how many PUTs' rows a bare program writes, to compare a server on the same database with.</summary>
+/// <summary><c>postgres CONNECTION</c>: measures direct write throughput as a baseline for a server that uses the same database.</summary>
 internal sealed class PostgresCommand : Command
 {
     public PostgresCommand()
-        : base("postgres", "Writes the rows of PUTs of 1 KiB to PostgreSQL, in its schema \"spike\", with nothing around it.")
+        : base("postgres", "Measure baseline PostgreSQL throughput for 1 KiB PUTs. Drops and recreates the \"spike\" schema.")
     {
-        var connection = new Argument<string>("CONNECTION") { Description = "Connection string of Npgsql" };
+        var connection = new Argument<string>("CONNECTION") { Description = "Npgsql connection string" };
         var writers = new Option<int>("--writers") { HelpName = "N", DefaultValueFactory = _ => 64 };
         var seconds = new Option<int>("--seconds") { HelpName = "N", DefaultValueFactory = _ => 10 };
         var warmup = new Option<int>("--warmup") { HelpName = "N", DefaultValueFactory = _ => 5 };

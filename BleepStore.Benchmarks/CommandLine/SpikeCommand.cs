@@ -3,16 +3,16 @@ using BleepStore.Benchmarks.Spikes;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary><c>spike NAME</c>: serves one of the bare servers that figures are compared with.</summary>
+/// <summary><c>spike NAME</c>: runs a baseline server.</summary>
 internal sealed class SpikeCommand : Command
 {
     public SpikeCommand()
-        : base("spike", "Serves a bare Kestrel that does one thing, until it is told to stop.")
+        : base("spike", "Run a minimal Kestrel server as a baseline until interrupted.")
     {
         var name = new Argument<string>("NAME") { Description = string.Join("; ", SpikeCatalog.Names.Select(entry => $"{entry.Key}: {entry.Value}")) };
-        var readyFile = new Option<string>("--ready-file") { Description = "Write the bound URL as JSON here", HelpName = "FILE", Required = true };
-        var directory = new Option<string>("--data") { Description = "Where its files lie", HelpName = "DIR", DefaultValueFactory = _ => Path.GetTempPath() };
-        var size = new ByteSizeOption("--size", "1KiB") { Description = "Bytes of the file that get sends" };
+        var readyFile = new Option<string>("--ready-file") { Description = "Write the listening URL to this JSON file", HelpName = "FILE", Required = true };
+        var directory = new Option<string>("--data") { Description = "Data directory", HelpName = "DIR", DefaultValueFactory = _ => Path.GetTempPath() };
+        var size = new ByteSizeOption("--size", "1KiB") { Description = "Response size for the 'get' server" };
         name.AcceptOnlyFromAmong([.. SpikeCatalog.Names.Keys]);
         Arguments.Add(name);
         Options.Add(readyFile);

@@ -2,7 +2,7 @@ using System.CommandLine.Parsing;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary>Reads URLs of servers from the command line.</summary>
+/// <summary>Parses server URL arguments.</summary>
 internal static class UrlParser
 {
     public static Uri? Parse(ArgumentResult result)
@@ -13,7 +13,7 @@ internal static class UrlParser
             return url;
         }
 
-        result.AddError($"'{text}' is no URL such as http://127.0.0.1:9000.");
+        result.AddError($"'{text}' is not a valid HTTP or HTTPS URL. Use a value such as http://127.0.0.1:9000.");
         return null;
     }
 }

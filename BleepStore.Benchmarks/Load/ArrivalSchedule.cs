@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace BleepStore.Benchmarks.Load;
 
 /// <summary>
-/// When requests are due, at a fixed rate. A request that waits for a free connection is late, and its time counts from when it was due: a server that
-/// stalls cannot hide that by slowing the generator. Safe from several threads.
+/// Schedules requests at a fixed rate. Latency is measured from the scheduled time and includes any wait for a connection, which avoids coordinated
+/// omission. Thread-safe.
 /// </summary>
 internal sealed class ArrivalSchedule
 {
@@ -20,10 +20,10 @@ internal sealed class ArrivalSchedule
         _end = CountFrom + TicksOf(settings.Duration);
     }
 
-    /// <summary>Requests due before this time stamp are warm-up.</summary>
+    /// <summary>The timestamp at which the warmup ends.</summary>
     public long CountFrom { get; }
 
-    /// <summary>The time stamp of the next request that nobody took; null at the end.</summary>
+    /// <summary>Claims the next scheduled timestamp, or returns null when the schedule ends.</summary>
     public long? Take()
     {
         var due = _started + (long)((Interlocked.Increment(ref _taken) - 1) * _interval);

@@ -5,15 +5,15 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>One connection's thread: sends, waits for the whole answer, counts, again. With a schedule, it sends when the next request is due.</summary>
+/// <summary>Sends requests sequentially on one connection and records the results, following the schedule if there is one.</summary>
 internal sealed class ConnectionLoop(S3Endpoint endpoint, IRequestSource source, LoadPhase phase, ArrivalSchedule? schedule)
 {
-    // A server that answers nothing but errors needs no more proof.
+    // Stop early if the server keeps failing.
     private const int MostErrors = 20;
 
     private long _operations;
 
-    /// <summary>Operations counted so far; read by the progress line while the loop runs.</summary>
+    /// <summary>The number of operations recorded so far. Safe to read while the loop runs.</summary>
     public long Operations => Volatile.Read(ref _operations);
 
     public long Bytes { get; private set; }

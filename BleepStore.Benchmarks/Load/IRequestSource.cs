@@ -2,14 +2,14 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>Gives one connection its requests, one after the other. For one thread; sources of several connections may share what they hand out.</summary>
+/// <summary>Supplies requests to one connection. Implementations need not be thread-safe, but may share request instances.</summary>
 internal interface IRequestSource
 {
-    /// <summary>The next request, or null when all that were prepared are used up.</summary>
+    /// <summary>Returns the next request, or null when the source is exhausted.</summary>
     PreparedRequest? Next();
 }
 
-/// <summary>Hands out the same requests round and round, every connection from another place.</summary>
+/// <summary>Cycles through the requests from a per-connection starting offset.</summary>
 internal sealed class RingSource(PreparedRequest[] requests, int start) : IRequestSource
 {
     private int _next = start % requests.Length;
@@ -22,7 +22,7 @@ internal sealed class RingSource(PreparedRequest[] requests, int start) : IReque
     }
 }
 
-/// <summary>Hands out every request once, to whichever connection asks next. Safe from several threads.</summary>
+/// <summary>Returns each request exactly once across all connections. Thread-safe.</summary>
 internal sealed class OnceSource(PreparedRequest[] requests) : IRequestSource
 {
     private int _taken;
@@ -34,7 +34,7 @@ internal sealed class OnceSource(PreparedRequest[] requests) : IRequestSource
     }
 }
 
-/// <summary>Takes from several sources in turn, by a fixed order of their numbers.</summary>
+/// <summary>Interleaves several sources in a fixed order.</summary>
 internal sealed class MixedSource(IRequestSource[] sources, byte[] order, int start) : IRequestSource
 {
     private int _next = start % order.Length;
@@ -47,13 +47,13 @@ internal sealed class MixedSource(IRequestSource[] sources, byte[] order, int st
     }
 }
 
-/// <summary>Ends all sources of a run after so many requests. Safe from several threads as far as its source is.</summary>
+/// <summary>Applies a shared request limit to a source. Thread-safe if the underlying source is.</summary>
 internal sealed class LimitedSource(IRequestSource source, RequestLimit limit) : IRequestSource
 {
     public PreparedRequest? Next() => limit.Take() ? source.Next() : null;
 }
 
-/// <summary>How many requests are left. Safe from several threads.</summary>
+/// <summary>A thread-safe count of remaining requests.</summary>
 internal sealed class RequestLimit(int requests)
 {
     private int _left = requests;

@@ -1,29 +1,29 @@
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>One thing that is measured in rounds.</summary>
+/// <summary>A measurement that is repeated in rounds.</summary>
 internal interface IProbe
 {
-    /// <summary>Unlike that of any other probe of the same rounds.</summary>
+    /// <summary>A name that is unique among probes that run together.</summary>
     string Name { get; }
 
-    /// <summary>One round.</summary>
-    /// <param name="isFirst">True when nothing is warm yet.</param>
-    /// <param name="progress">Told now and then how it goes.</param>
-    /// <param name="cancellationToken">Ends it without a result.</param>
+    /// <summary>Runs one round.</summary>
+    /// <param name="isFirst">True for the first round, which needs a full warmup.</param>
+    /// <param name="progress">Receives periodic progress messages.</param>
+    /// <param name="cancellationToken">Cancels the round.</param>
     Task<LoadResult> RunAsync(bool isFirst, Action<string> progress, CancellationToken cancellationToken);
 }
 
-/// <summary>Runs several probes in turn, round after round, so that whatever else the machine does meanwhile meets all of them alike.</summary>
+/// <summary>Interleaves probes across rounds so that background system activity affects them equally.</summary>
 internal static class InterleavedRounds
 {
-    /// <summary>All results of every probe, by its name.</summary>
+    /// <summary>Runs all rounds and returns the results by probe name.</summary>
     public static async Task<IReadOnlyDictionary<string, IReadOnlyList<LoadResult>>> RunAsync(
         IReadOnlyList<IProbe> probes, int rounds, Action<string> progress, CancellationToken cancellationToken)
     {
         var results = probes.ToDictionary(probe => probe.Name, _ => new List<LoadResult>());
         for (var round = 1; round <= rounds; round++)
         {
-            // Every round begins with another probe, so that none always comes after the same one.
+            // Rotate the starting probe to reduce ordering bias.
             var first = (round - 1) % probes.Count;
             foreach (var probe in probes.Skip(first).Concat(probes.Take(first)))
             {

@@ -3,8 +3,8 @@ using System.Numerics;
 namespace BleepStore.Benchmarks.Load;
 
 /// <summary>
-/// Counts durations in buckets that grow with what they hold: 64 to every power of two, so that a percentile is at most 1.6% off, at any length. For
-/// one thread; <see cref="Add(LatencyHistogram)"/> joins those of several.
+/// A log-linear histogram with 64 buckets per power of two, which limits percentile error to 1.6%. Not thread-safe; merge per-thread histograms with
+/// <see cref="Add(LatencyHistogram)"/>.
 /// </summary>
 internal sealed class LatencyHistogram
 {
@@ -36,7 +36,7 @@ internal sealed class LatencyHistogram
         Max = other.Max > Max ? other.Max : Max;
     }
 
-    /// <summary>The duration that a fraction of all is not longer than; zero when there is none.</summary>
+    /// <summary>Returns the latency at the given quantile (0 to 1), or zero if the histogram is empty.</summary>
     public TimeSpan Percentile(double fraction)
     {
         var rank = Math.Max(1, (long)Math.Ceiling(fraction * Count));
@@ -65,7 +65,7 @@ internal sealed class LatencyHistogram
         return ((shift + 1) << SubBits) + (int)(ticks >> shift) - SubBuckets;
     }
 
-    // The longest duration of the bucket.
+    // Returns the bucket's inclusive upper bound.
     private static long EndOf(int bucket)
     {
         if (bucket < SubBuckets)

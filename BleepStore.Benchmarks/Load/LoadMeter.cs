@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>What a run cost the server and the generator, from where it began to where it was read.</summary>
+/// <summary>Measures the resource usage of the server and the load generator since the meter was created.</summary>
 internal sealed class LoadMeter
 {
     private readonly int[] _processIds;
@@ -19,12 +19,12 @@ internal sealed class LoadMeter
         Started = Stopwatch.GetTimestamp();
     }
 
-    /// <summary>Time stamp of its beginning.</summary>
+    /// <summary>The timestamp at which measurement started.</summary>
     public long Started { get; }
 
     public long? ResidentBeforeBytes { get; }
 
-    /// <summary>Reads it; null for the server where no process of it is known.</summary>
+    /// <summary>Returns the elapsed time and CPU times. Server CPU time is null if no process IDs were given.</summary>
     public (TimeSpan Elapsed, TimeSpan? Server, TimeSpan Generator) Read() => (
         Stopwatch.GetElapsedTime(Started),
         _processIds.Length > 0 ? ProcessUsage.Cpu(_processIds) - _server : null,

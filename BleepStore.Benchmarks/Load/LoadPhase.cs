@@ -1,6 +1,6 @@
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>Tells all connections of a run whether they count already, and when to end.</summary>
+/// <summary>Signals all connections to start recording or to stop.</summary>
 internal sealed class LoadPhase
 {
     private volatile bool _isRecording;

@@ -1,6 +1,6 @@
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>Measures a workload on a server. Only the first round has the whole warm-up: later ones need no more than to fill their connections.</summary>
+/// <summary>Measures a workload on a server. The first round has a full warmup; later rounds warm up just long enough to open connections.</summary>
 internal sealed class LoadProbe(string name, LoadTarget target, Workload workload, LoadSettings settings) : IProbe
 {
     private static readonly TimeSpan LaterWarmup = TimeSpan.FromMilliseconds(200);

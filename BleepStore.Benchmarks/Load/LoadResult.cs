@@ -1,6 +1,6 @@
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>What one run showed. Times of single requests are in microseconds.</summary>
+/// <summary>The result of one run. Latencies are in microseconds.</summary>
 internal sealed record LoadResult
 {
     public required long Operations { get; init; }
@@ -9,34 +9,34 @@ internal sealed record LoadResult
 
     public required double OperationsPerSecond { get; init; }
 
-    /// <summary>Bodies up and down, in millions of bytes.</summary>
+    /// <summary>Combined request and response body throughput, in millions of bytes per second.</summary>
     public required double MegabytesPerSecond { get; init; }
 
     public required LatencySummary Latency { get; init; }
 
-    /// <summary>User and system time of the server's processes divided by operations; null when no process was named.</summary>
+    /// <summary>Server user and system CPU time per operation, or null if no process IDs were given.</summary>
     public required double? CpuMicrosecondsPerOperation { get; init; }
 
-    /// <summary>Resident when counting began.</summary>
+    /// <summary>Resident memory at the start of the measurement.</summary>
     public long? ResidentBeforeBytes { get; init; }
 
-    /// <summary>Resident at the end of the run.</summary>
+    /// <summary>Resident memory at the end of the run.</summary>
     public required long? ResidentBytes { get; init; }
 
-    /// <summary>The most that was resident during the run.</summary>
+    /// <summary>Peak resident memory during the run.</summary>
     public required long? PeakResidentBytes { get; init; }
 
-    /// <summary>What the generator itself cost per operation: on a machine it shares with the server, that bounds the throughput.</summary>
+    /// <summary>Load generator CPU time per operation. This limits throughput when the generator and server share a host.</summary>
     public required double GeneratorMicrosecondsPerOperation { get; init; }
 
-    /// <summary>Requests that were due and that no connection was free for until the end: the rate is more than the server can do.</summary>
+    /// <summary>Scheduled requests that were never sent because the rate exceeded the server's capacity.</summary>
     public required long Unsent { get; init; }
 
     public required long Errors { get; init; }
 
     public required string? FirstError { get; init; }
 
-    /// <summary>The result of something that has times and nothing else.</summary>
+    /// <summary>Creates a result from timings only.</summary>
     public static LoadResult OfTimes(LatencyHistogram latency, TimeSpan elapsed) => new()
     {
         Operations = latency.Count,
@@ -53,7 +53,7 @@ internal sealed record LoadResult
         FirstError = null,
     };
 
-    /// <summary>One result of several runs: the median of every figure, and all errors.</summary>
+    /// <summary>Combines runs by taking the median of each metric and summing errors and unsent requests.</summary>
     public static LoadResult MedianOf(IReadOnlyList<LoadResult> runs)
     {
         double Of(Func<LoadResult, double> figure) => Median(runs.Select(figure));
@@ -84,7 +84,7 @@ internal sealed record LoadResult
     }
 }
 
-/// <summary>Percentiles of the time that requests took, in microseconds.</summary>
+/// <summary>Latency percentiles in microseconds.</summary>
 internal sealed record LatencySummary(double P50, double P90, double P99, double P999, double Max)
 {
     public static LatencySummary Of(LatencyHistogram histogram)

@@ -3,25 +3,25 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>One run of a workload against one server: a thread for every connection, a warm-up, a counted time.</summary>
+/// <summary>Warms up and measures a workload against one server, using one thread per connection.</summary>
 internal static class LoadRun
 {
-    /// <summary>How much longer than its time a run at a fixed rate may take to work off what is late.</summary>
+    /// <summary>A fixed-rate run may take up to this multiple of its duration to clear its backlog.</summary>
     private const int LateFactor = 2;
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Runs to the end of the time, or until the prepared requests are used up.</summary>
+    /// <summary>Runs until the duration elapses or the prepared requests are exhausted.</summary>
     /// <param name="endpoint">The server.</param>
-    /// <param name="processIds">Its processes, for what it costs; none when they are elsewhere.</param>
-    /// <param name="workload">Prepared already.</param>
-    /// <param name="settings">How hard and how long.</param>
-    /// <param name="progress">Told now and then how many operations a second there were so far.</param>
-    /// <param name="cancellationToken">Ends the run without a result.</param>
+    /// <param name="processIds">The server processes to monitor. Empty for a remote server.</param>
+    /// <param name="workload">The prepared workload.</param>
+    /// <param name="settings">The concurrency, rate and duration.</param>
+    /// <param name="progress">Periodically receives the average operations per second.</param>
+    /// <param name="cancellationToken">Cancels the run.</param>
     public static async Task<LoadResult> RunAsync(
         S3Endpoint endpoint, int[] processIds, Workload workload, LoadSettings settings, Action<double> progress, CancellationToken cancellationToken)
     {
-        // Where requests are used up, a warm-up would take from what is counted.
+        // Skip the warmup for finite workloads, because it would consume requests meant for measurement.
         var warmup = workload.IsUsedUp || settings.Requests is not null ? TimeSpan.Zero : settings.Warmup;
         var sources = Limit(workload.Open(settings.Connections), settings.Requests);
         var phase = new LoadPhase();
@@ -121,7 +121,7 @@ internal static class LoadRun
         };
     }
 
-    // Whoever was not even sent has waited since it was due; leaving it out would make an overloaded server look quick.
+    // Include the wait time of unsent requests. Omitting it would understate an overloaded server's latency.
     private static long CountUnsent(ArrivalSchedule? late, LatencyHistogram latency)
     {
         var count = 0L;

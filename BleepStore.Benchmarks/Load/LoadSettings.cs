@@ -1,21 +1,19 @@
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>How hard and how long a run drives a server.</summary>
+/// <summary>The concurrency, rate and duration of a run.</summary>
 internal sealed record LoadSettings
 {
     public required int Connections { get; init; }
 
-    /// <summary>Time before anything is counted.</summary>
+    /// <summary>The time to run before recording results.</summary>
     public required TimeSpan Warmup { get; init; }
 
-    /// <summary>Time that is counted, unless the requests are used up earlier.</summary>
+    /// <summary>The measurement time. The run ends earlier if its requests are exhausted.</summary>
     public required TimeSpan Duration { get; init; }
 
-    /// <summary>How many requests at most; with a number, there is no warm-up. Null for as many as the time allows.</summary>
+    /// <summary>The maximum number of requests, or null for no limit. Setting a limit disables the warmup.</summary>
     public int? Requests { get; init; }
 
-    /// <summary>
-    /// Requests a second, sent when they are due whether or not earlier ones are answered; null sends the next one when the last is answered.
-    /// </summary>
+    /// <summary>Requests per second for open-loop load. If null, each connection sends a request as soon as the previous response arrives.</summary>
     public double? Rate { get; init; }
 }

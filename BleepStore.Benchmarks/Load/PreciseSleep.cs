@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>Waits for a time stamp to a tenth of a millisecond; .NET's own sleep knows whole milliseconds only.</summary>
+/// <summary>Sleeps until a timestamp with 0.1 ms precision. Thread.Sleep supports only whole milliseconds.</summary>
 internal static partial class PreciseSleep
 {
     public static void Until(long timestamp)

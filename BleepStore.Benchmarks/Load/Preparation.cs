@@ -3,13 +3,13 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>Sends what a run needs beforehand; the first answer that is no success ends it.</summary>
+/// <summary>Sends a workload's setup requests and throws on the first error response.</summary>
 internal sealed class Preparation(S3Endpoint endpoint, int connections)
 {
-    /// <summary>How many may be sent at once.</summary>
+    /// <summary>Limits the number of concurrent requests.</summary>
     public ParallelOptions Parallelism { get; } = new() { MaxDegreeOfParallelism = connections };
 
-    /// <summary>Sends all of them over several connections, in no particular order.</summary>
+    /// <summary>Sends the requests in parallel, in no particular order.</summary>
     public void SendAll(IEnumerable<PreparedRequest> requests)
         => Parallel.ForEach(
             requests,
@@ -22,7 +22,7 @@ internal sealed class Preparation(S3Endpoint endpoint, int connections)
             },
             connection => connection.Dispose());
 
-    /// <summary>Makes the bucket where it is missing.</summary>
+    /// <summary>Creates the bucket if it does not exist.</summary>
     public void EnsureBucket(RequestFactory requests)
     {
         using var connection = new HttpConnection(endpoint.Url);
@@ -32,7 +32,7 @@ internal sealed class Preparation(S3Endpoint endpoint, int connections)
         }
     }
 
-    /// <summary>Sends one and gives what <paramref name="read"/> takes from the answer.</summary>
+    /// <summary>Sends a request and parses the response with <paramref name="read"/>.</summary>
     public T Send<T>(PreparedRequest request, Func<HttpConnection, T> read)
     {
         using var connection = new HttpConnection(endpoint.Url) { KeepsBodies = true };
@@ -45,10 +45,10 @@ internal sealed class Preparation(S3Endpoint endpoint, int connections)
         var answer = connection.Send(request);
         if (!answer.IsSuccess)
         {
-            throw new LoadException($"Preparing failed: {answer.Status} {connection.LastBody}");
+            throw new LoadException($"Workload setup failed: {answer.Status} {connection.LastBody}");
         }
     }
 }
 
-/// <summary>Says in one sentence why a run cannot be made or does not count.</summary>
+/// <summary>Thrown when a benchmark cannot run or its results would be invalid. The message is shown to the user.</summary>
 internal sealed class LoadException(string message) : Exception(message);

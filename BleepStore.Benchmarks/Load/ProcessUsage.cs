@@ -2,23 +2,23 @@ using System.Globalization;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>What processes cost, as the kernel counts it in <c>/proc</c>.</summary>
+/// <summary>Reads process CPU and memory usage from <c>/proc</c>.</summary>
 internal static class ProcessUsage
 {
-    // USER_HZ: a constant of the kernel's interface on every architecture that .NET runs on.
+    // USER_HZ has this value on every architecture that .NET supports.
     private const long TicksPerSecond = 100;
 
-    /// <summary>User and system time so far, of all of them together.</summary>
+    /// <summary>Returns the total user and system CPU time of the processes.</summary>
     public static TimeSpan Cpu(IEnumerable<int> processIds)
         => TimeSpan.FromTicks(processIds.Sum(id => CpuTicks(id) * (TimeSpan.TicksPerSecond / TicksPerSecond)));
 
-    /// <summary>Bytes resident now.</summary>
+    /// <summary>Returns the current resident memory in bytes.</summary>
     public static long Resident(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmRSS:"));
 
-    /// <summary>The most that was ever resident, or since <see cref="ForgetPeak"/>.</summary>
+    /// <summary>Returns the peak resident memory since process start or the last call to <see cref="ForgetPeak"/>.</summary>
     public static long Peak(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmHWM:"));
 
-    /// <summary>Begins a new peak at what is resident now; does nothing for a process of another user.</summary>
+    /// <summary>Resets the peak to the current resident memory. Has no effect on another user's processes.</summary>
     public static void ForgetPeak(IEnumerable<int> processIds)
     {
         foreach (var id in processIds)
@@ -29,14 +29,14 @@ internal static class ProcessUsage
             }
             catch (UnauthorizedAccessException)
             {
-                // Then the peak is the one of its whole life.
+                // Fall back to the peak since process start.
             }
         }
     }
 
     private static long CpuTicks(int id)
     {
-        // The second field is the program's name in parentheses, with any characters.
+        // Skip the second field, a parenthesized program name that may contain any character.
         var text = File.ReadAllText(PathOf(id, "stat"));
         var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
         return long.Parse(fields[11], CultureInfo.InvariantCulture) + long.Parse(fields[12], CultureInfo.InvariantCulture);

@@ -2,30 +2,30 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Load;
 
-/// <summary>A kind of requests, against one server: prepares what they need and hands them out.</summary>
+/// <summary>Prepares test data and generates requests for one server.</summary>
 internal abstract class Workload
 {
-    /// <summary>True when its requests are used up by a run: then all of it is counted, without a warm-up.</summary>
+    /// <summary>Whether each request can be sent only once. Such workloads skip the warmup.</summary>
     public virtual bool IsUsedUp => false;
 
-    /// <summary>Makes what must be there before the next run. A server that only imitates S3 needs none of it.</summary>
+    /// <summary>Creates the data for the next run. Not called for baseline servers.</summary>
     public virtual void Prepare(Preparation preparation)
     {
     }
 
-    /// <summary>Builds the requests of the next run; for each connection one source.</summary>
+    /// <summary>Builds the next run's requests and returns one source per connection.</summary>
     public abstract IReadOnlyList<IRequestSource> Open(int connections);
 
-    /// <summary>Removes what a run left unfinished.</summary>
+    /// <summary>Removes data left by a run.</summary>
     public virtual void CleanUp(Preparation preparation)
     {
     }
 
-    /// <summary>The same requests round and round, with the connections spread over them.</summary>
+    /// <summary>Creates sources that cycle through the requests from evenly spaced offsets.</summary>
     protected static IReadOnlyList<IRequestSource> Ring(PreparedRequest[] requests, int connections)
         => [.. Enumerable.Range(0, connections).Select(connection => new RingSource(requests, (int)((long)requests.Length * connection / connections)))];
 
-    /// <summary>Every request once.</summary>
+    /// <summary>Creates sources that together return each request once.</summary>
     protected static IReadOnlyList<IRequestSource> Once(PreparedRequest[] requests, int connections)
         => [.. Enumerable.Repeat(new OnceSource(requests), connections)];
 }

@@ -5,7 +5,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Micro;
 
-/// <summary>Reading a body of 1 MiB to its verified end: framing, chunk signatures and digests.</summary>
+/// <summary>Measures reading and verifying a 1 MiB body, including framing, chunk signatures and digests.</summary>
 [MemoryDiagnoser]
 public class BodyBenchmarks
 {
@@ -28,7 +28,7 @@ public class BodyBenchmarks
     [Benchmark]
     public Task<long> Trailer() => ReadAsync(UploadForm.Trailer);
 
-    // Signatures of chunks are a chain, so every read begins with the request's own.
+    // Chunk signatures are chained from the request signature, so each read must verify the request again.
     private async Task<long> ReadAsync(UploadForm form)
     {
         var request = _requests[form];

@@ -6,9 +6,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Benchmarks.Micro;
 
-/// <summary>
-/// PutObject commands of the SQLite engine, each until it is durable, on the file system of the temporary directory (<c>TMPDIR</c>).
-/// </summary>
+/// <summary>Measures durable PutObject commits in the SQLite engine. The database is created in <c>TMPDIR</c>.</summary>
 [MemoryDiagnoser]
 public class CommitBenchmarks
 {
@@ -31,7 +29,7 @@ public class CommitBenchmarks
         _bucketId = (await _store.FindBucketAsync(Bucket, CancellationToken.None))!.BucketId;
     }
 
-    /// <summary>One command of each writer.</summary>
+    /// <summary>Executes one command per writer concurrently.</summary>
     [Benchmark]
     public Task PutObjects() => Task.WhenAll(Enumerable.Range(0, Writers).Select(_ => _store.ExecuteAsync(NewPut(), CancellationToken.None).AsTask()));
 

@@ -4,7 +4,7 @@ using BleepStore.Api.Wire.Checksums;
 
 namespace BleepStore.Benchmarks.Micro;
 
-/// <summary>Every digest that S3 knows, over 1 MiB.</summary>
+/// <summary>Measures each S3 checksum algorithm on 1 MiB of data.</summary>
 public class DigestBenchmarks
 {
     private const int Bodies = 16;
@@ -17,7 +17,7 @@ public class DigestBenchmarks
     [Benchmark]
     public byte[] Md5Alone() => Md5Digest.Compute(_data);
 
-    /// <summary>Sixteen bodies in the midst of others, for each of them.</summary>
+    /// <summary>Measures the time per body when 16 bodies are hashed concurrently.</summary>
     [Benchmark(OperationsPerInvoke = Bodies)]
     public async Task Md5BesideOthersAsync()
     {

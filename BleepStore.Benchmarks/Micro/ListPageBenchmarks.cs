@@ -8,7 +8,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Benchmarks.Micro;
 
-/// <summary>The XML of a list page of 1,000 objects.</summary>
+/// <summary>Measures XML serialization of a 1,000-object list page.</summary>
 [MemoryDiagnoser]
 public class ListPageBenchmarks
 {

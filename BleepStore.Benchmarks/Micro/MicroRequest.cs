@@ -10,7 +10,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace BleepStore.Benchmarks.Micro;
 
-/// <summary>Requests of the load generator, as the server's own code gets them: without a socket and at a time that stands still.</summary>
+/// <summary>Converts load generator requests to server-side requests, using a fixed clock and no sockets.</summary>
 internal static class MicroRequest
 {
     private const string AccessKey = "bleepstore";
@@ -26,7 +26,7 @@ internal static class MicroRequest
 
     public static VerifiedRequest.Verifier Verifier { get; } = new(new OneCredential(), new AuthOptions(), Time);
 
-    /// <summary>The request as the web server hands it over.</summary>
+    /// <summary>Builds the HTTP context that Kestrel would create for the request.</summary>
     public static HttpContext ToContext(PreparedRequest request)
     {
         var bytes = request.Batches.SelectMany(batch => batch.Pieces).SelectMany(piece => piece).ToArray();
@@ -47,7 +47,7 @@ internal static class MicroRequest
         return context;
     }
 
-    /// <summary>The request, parsed but not verified.</summary>
+    /// <summary>Parses the request without verifying its signature.</summary>
     public static IncomingRequest ToIncoming(PreparedRequest request) => Parser.Parse(ToContext(request), "0000000000000001");
 
     private sealed class OneCredential : ICredentialLookup

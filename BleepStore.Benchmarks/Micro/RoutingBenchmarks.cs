@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Benchmarks.Micro;
 
-/// <summary>From the request line to the operation: what every request pays before its signature is looked at.</summary>
+/// <summary>Measures request parsing and routing, which precede signature verification.</summary>
 [MemoryDiagnoser]
 public class RoutingBenchmarks
 {

@@ -5,7 +5,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Micro;
 
-/// <summary>Signature Version 4: parsing the claim, the canonical request and the comparison.</summary>
+/// <summary>Measures Signature Version 4 parsing, canonicalization and verification.</summary>
 [MemoryDiagnoser]
 public class SignatureBenchmarks
 {

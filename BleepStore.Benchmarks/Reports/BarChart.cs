@@ -5,10 +5,10 @@ using System.Text;
 namespace BleepStore.Benchmarks.Reports;
 
 /// <summary>One bar of a chart.</summary>
-/// <param name="Label">At its left.</param>
-/// <param name="Fraction">Its length; 1 is the whole width.</param>
-/// <param name="Value">Behind it.</param>
-/// <param name="Colour">Any SVG colour.</param>
+/// <param name="Label">The text to the left of the bar.</param>
+/// <param name="Fraction">The bar's length as a fraction of the full width.</param>
+/// <param name="Value">The text to the right of the bar.</param>
+/// <param name="Colour">An SVG color.</param>
 internal sealed record ChartBar(string Label, double Fraction, string Value, string Colour);
 
 /// <summary>Draws horizontal bars in groups, as an SVG document.</summary>
@@ -20,10 +20,10 @@ internal static class BarChart
     private const int RowHeight = 22;
     private const int TitleHeight = 34;
 
-    /// <summary>Makes the document.</summary>
-    /// <param name="title">At the top.</param>
+    /// <summary>Renders the chart.</summary>
+    /// <param name="title">The chart title.</param>
     /// <param name="groups">Titles and bars, from top to bottom.</param>
-    /// <param name="mark">Where a line crosses all bars, as a fraction of the width; null for no line.</param>
+    /// <param name="mark">The position of a vertical reference line as a fraction of the width, or null for no line.</param>
     public static string Draw(string title, IReadOnlyList<(string Title, IReadOnlyList<ChartBar> Bars)> groups, double? mark)
     {
         var height = TitleHeight + groups.Sum(group => TitleHeight + (group.Bars.Count * RowHeight)) + RowHeight;

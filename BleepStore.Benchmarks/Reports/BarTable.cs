@@ -3,10 +3,10 @@ using BleepStore.Benchmarks.Bars;
 
 namespace BleepStore.Benchmarks.Reports;
 
-/// <summary>Writes bars as lines of text, and as a drawing where all limits lie on one line.</summary>
+/// <summary>Formats performance target results as text, or as a chart normalized to each target's limit.</summary>
 internal static class BarTable
 {
-    // A bar of this length reaches the line of the limits.
+    // The position of the limit line as a fraction of the chart width.
     private const double MarkFraction = 0.5;
 
     public static void Write(TextWriter output, IEnumerable<BarOutcome> outcomes)
@@ -23,7 +23,7 @@ internal static class BarTable
             [.. outcomes.Where(outcome => outcome.IsAtMost == isAtMost && double.IsFinite(outcome.Limit))
                 .Select(outcome => new ChartBar(outcome.Text, MarkFraction * outcome.Measure / outcome.Limit, Measure(outcome), outcome.Holds ? "#4c9a5f" : "#c0392b"))];
 
-        return BarChart.Draw(title, [("at most (good: left of the line)", Bars(isAtMost: true)), ("at least (good: right of the line)", Bars(isAtMost: false))], MarkFraction);
+        return BarChart.Draw(title, [("Upper limits (lower is better)", Bars(isAtMost: true)), ("Lower limits (higher is better)", Bars(isAtMost: false))], MarkFraction);
     }
 
     private static string Verdict(BarOutcome outcome) => double.IsInfinity(outcome.Limit) ? "      " : outcome.Holds ? "holds " : "MISSES";

@@ -4,13 +4,13 @@ using System.Text.Json.Serialization;
 
 namespace BleepStore.Benchmarks.Reports;
 
-/// <summary>Writes figures for programs.</summary>
+/// <summary>Writes benchmark results as JSON.</summary>
 internal static class JsonReport
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerOptions.Web)
     {
         WriteIndented = true,
-        // A bar without a limit has an infinite one.
+        // Informational comparisons have an infinite limit.
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
         Converters = { new JsonStringEnumConverter() },
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,

@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Reports;
 
-/// <summary>Draws the figures of several targets side by side, each figure to its own scale.</summary>
+/// <summary>Charts the results of several servers, with a separate scale for each metric.</summary>
 internal static class LoadChart
 {
     private static readonly string[] Colours = ["#3b6fb6", "#d9822b", "#4c9a5f", "#8a5fb0"];
@@ -15,9 +15,9 @@ internal static class LoadChart
         ("p50, µs", result => result.Latency.P50),
         ("p99, µs", result => result.Latency.P99),
         ("p99.9, µs", result => result.Latency.P999),
-        ("longest, µs", result => result.Latency.Max),
-        ("processor time per operation, µs", result => result.CpuMicrosecondsPerOperation),
-        ("resident at the peak, MB", result => result.PeakResidentBytes / 1e6),
+        ("max, µs", result => result.Latency.Max),
+        ("CPU time per operation, µs", result => result.CpuMicrosecondsPerOperation),
+        ("peak resident memory, MB", result => result.PeakResidentBytes / 1e6),
     ];
 
     public static string Draw(string title, IReadOnlyList<(string Name, LoadResult Result)> results)

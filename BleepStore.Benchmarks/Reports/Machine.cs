@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.Benchmarks.Reports;
 
-/// <summary>Where figures were measured.</summary>
+/// <summary>Describes the benchmark host.</summary>
 internal sealed record Machine(string Processor, int Processors, double MemoryGigabytes, string System, string Runtime, double LoadBefore)
 {
     public static Machine Describe() => new(
@@ -16,7 +16,7 @@ internal sealed record Machine(string Processor, int Processors, double MemoryGi
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Processors} × {Processor}, {MemoryGigabytes} GB, {System}, {Runtime}, load {LoadBefore} before");
+        $"{Processors} × {Processor}, {MemoryGigabytes} GB, {System}, {Runtime}, initial load average {LoadBefore}");
 
     private static string FindField(string path, string name)
         => File.ReadLines(path).FirstOrDefault(line => line.StartsWith(name, StringComparison.Ordinal))?.Split(':', 2)[1].Trim() ?? "unknown processor";

@@ -1,6 +1,6 @@
 namespace BleepStore.Benchmarks.Reports;
 
-/// <summary>One line that is written over on a terminal, and nothing anywhere else.</summary>
+/// <summary>A terminal status line that updates in place. Prints nothing when output is redirected.</summary>
 internal sealed class ProgressLine(TextWriter output)
 {
     private readonly bool _isTerminal = !Console.IsOutputRedirected;

@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Reports;
 
-/// <summary>Writes results as a table of text.</summary>
+/// <summary>Writes results as a text table.</summary>
 internal static class ResultTable
 {
     private static readonly string[] Titles = ["", "ops/s", "MB/s", "p50 µs", "p90", "p99", "p99.9", "max", "CPU µs/op", "RSS MB", "peak", "generator µs/op", "unsent", "errors"];
@@ -19,7 +19,7 @@ internal static class ResultTable
 
         foreach (var (name, result) in results.Where(entry => entry.Result.Errors > 0))
         {
-            output.WriteLine($"{name}: {result.Errors} errors, the first one: {result.FirstError}");
+            output.WriteLine($"{name}: {result.Errors} errors; first error: {result.FirstError}");
         }
     }
 

@@ -5,12 +5,12 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Benchmarks.Spikes;
 
-/// <summary>The least that a durable write costs on a file system: 4 KiB behind what is there, and fdatasync, by one thread.</summary>
+/// <summary>Measures the minimum cost of a durable write: a single-threaded 4 KiB append followed by fdatasync.</summary>
 internal static class AppendSpike
 {
     private const int AppendBytes = 4 << 10;
 
-    /// <summary>Appends until the time is over, or so many times.</summary>
+    /// <summary>Appends until the duration elapses or the append limit is reached.</summary>
     public static LatencyHistogram Run(string directory, TimeSpan duration, int? appends)
     {
         var path = Path.Combine(directory, "spike-append");

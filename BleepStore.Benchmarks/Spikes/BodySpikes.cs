@@ -4,10 +4,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Benchmarks.Spikes;
 
-/// <summary>Requests whose body is read whole, and little else.</summary>
+/// <summary>Baseline handlers that read the whole request body.</summary>
 internal static class BodySpikes
 {
-    /// <summary>Takes the MD5 of the body and drops it.</summary>
+    /// <summary>Computes the body's MD5 and discards the body.</summary>
     public static async Task HashAsync(HttpContext context)
     {
         using var md5 = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
@@ -30,10 +30,10 @@ internal static class BodySpikes
         context.Response.Headers.ETag = $"\"{Convert.ToHexStringLower(md5.GetHashAndReset())}\"";
     }
 
-    /// <summary>Keeps the body itself in the row, with its MD5.</summary>
+    /// <summary>Stores the body and its MD5 in a SQLite row.</summary>
     public static RequestDelegate PutInline(GroupCommitter committer) => PutBy((path, eTag, body) => committer.AddAsync(path, eTag, body));
 
-    /// <summary>The same in PostgreSQL.</summary>
+    /// <summary>Stores the body in a PostgreSQL row.</summary>
     public static RequestDelegate PutInPostgres(PostgresGroups groups) => PutBy((path, _, body) => groups.AddAsync(Encoding.UTF8.GetBytes(path), body));
 
     private static RequestDelegate PutBy(Func<string, string, byte[], Task> add) => async context =>

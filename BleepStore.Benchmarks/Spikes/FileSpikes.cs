@@ -6,12 +6,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Benchmarks.Spikes;
 
-/// <summary>A file for every object, with nothing kept of it but the file.</summary>
+/// <summary>Baseline handlers that use one file per object.</summary>
 internal static class FileSpikes
 {
     private const int StepBytes = 64 << 10;
 
-    /// <summary>Answers every request with one file: opened each time, read in steps of 64 KiB straight into the response's buffers.</summary>
+    /// <summary>Serves a fixed file. Each request reopens it and reads 64 KiB chunks directly into the response buffers.</summary>
     public static RequestDelegate Get(string directory, int sizeBytes)
     {
         var path = Path.Combine(directory, $"spike-{sizeBytes}");
@@ -32,7 +32,7 @@ internal static class FileSpikes
         };
     }
 
-    /// <summary>Makes every body a durable file of its own, whose name is a row that is committed in a group.</summary>
+    /// <summary>Writes each body to its own durable file and records the file name with a group commit.</summary>
     public static RequestDelegate Put(string directory, GroupCommitter committer)
     {
         var files = Directory.CreateDirectory(Path.Combine(directory, "spike-files")).FullName;

@@ -5,10 +5,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Benchmarks.Spikes;
 
-/// <summary>
-/// One thread and one table of SQLite: whatever rows wait are inserted as one durable transaction, and only then are their writers told. The least that a
-/// store with such metadata can do for a write.
-/// </summary>
+/// <summary>A minimal SQLite group commit baseline. One thread inserts pending rows in a single durable transaction and then notifies the writers.</summary>
 internal sealed class GroupCommitter : IDisposable
 {
     private const int BatchRows = 256;
@@ -31,7 +28,7 @@ internal sealed class GroupCommitter : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Ends when the row is durable.</summary>
+    /// <summary>Queues a row. The task completes when the row is durable.</summary>
     public Task AddAsync(string key, string eTag, ReadOnlyMemory<byte> body)
     {
         var row = new Row(key, eTag, body);
@@ -63,7 +60,7 @@ internal sealed class GroupCommitter : IDisposable
         }
     }
 
-    // The thread is the committer's own, so it may block until somebody writes.
+    // Blocking is safe because this runs on a dedicated thread.
     private bool Take(List<Row> batch)
     {
 #pragma warning disable VSTHRD002

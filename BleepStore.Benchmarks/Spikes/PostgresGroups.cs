@@ -5,8 +5,8 @@ using NpgsqlTypes;
 namespace BleepStore.Benchmarks.Spikes;
 
 /// <summary>
-/// Writes the rows of a PUT of 1 KiB to PostgreSQL, and does nothing else: all that wait go into one transaction after the other, which locks the head, reads the rows
-/// that are to be replaced, writes row, body, counters and head, and commits.
+/// A minimal PostgreSQL group commit baseline for 1 KiB PUTs. Each transaction locks the head row, reads the rows to be replaced, and writes the
+/// object rows, bodies, counters and head for all pending requests.
 /// </summary>
 internal sealed class PostgresGroups : IAsyncDisposable
 {
@@ -23,10 +23,10 @@ internal sealed class PostgresGroups : IAsyncDisposable
         _committing = CommitAsync();
     }
 
-    /// <summary>Makes the tables anew.</summary>
+    /// <summary>Drops and recreates the benchmark schema.</summary>
     public static async Task<PostgresGroups> OpenAsync(string connectionString, CancellationToken cancellationToken)
     {
-#pragma warning disable CA2000 // The groups dispose it.
+#pragma warning disable CA2000 // Ownership passes to the returned instance.
         var source = NpgsqlDataSource.Create(new NpgsqlConnectionStringBuilder(connectionString) { MaxAutoPrepare = 20, AutoPrepareMinUsages = 2 });
 #pragma warning restore CA2000
         await using var make = source.CreateCommand(
@@ -36,7 +36,7 @@ internal sealed class PostgresGroups : IAsyncDisposable
         return new PostgresGroups(source);
     }
 
-    /// <summary>Writes one object; it is durable on return.</summary>
+    /// <summary>Queues an object. The task completes when the object is durable.</summary>
     public Task AddAsync(byte[] key, byte[] body)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

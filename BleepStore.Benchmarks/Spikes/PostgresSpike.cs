@@ -5,7 +5,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Spikes;
 
-/// <summary>Writers that hand <see cref="PostgresGroups"/> one object after the other, without HTTP.</summary>
+/// <summary>Runs concurrent writers directly against <see cref="PostgresGroups"/>, without HTTP.</summary>
 internal static class PostgresSpike
 {
     private const int BodyBytes = 1024;

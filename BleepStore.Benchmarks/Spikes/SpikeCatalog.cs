@@ -3,21 +3,21 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Benchmarks.Spikes;
 
-/// <summary>The bare servers by name.</summary>
+/// <summary>The available baseline servers.</summary>
 internal static class SpikeCatalog
 {
-    /// <summary>The names, each with what it does.</summary>
+    /// <summary>Maps server names to help text.</summary>
     public static IReadOnlyDictionary<string, string> Names { get; } = new Dictionary<string, string>
     {
-        ["noop"] = "answers with nothing",
-        ["get"] = "answers with one file of --size",
-        ["md5"] = "takes the MD5 of the body and drops it",
-        ["inline"] = "keeps the body in a row of SQLite, committed in a group",
-        ["postgres"] = "keeps the body in a row of PostgreSQL, committed in a group; ConnectionStrings__postgres says where",
-        ["file"] = "keeps the body in a durable file, and its name in such a row",
+        ["noop"] = "returns an empty response",
+        ["get"] = "returns a file of --size bytes",
+        ["md5"] = "computes the body's MD5 and discards the body",
+        ["inline"] = "stores the body in SQLite with group commit",
+        ["postgres"] = "stores the body in PostgreSQL with group commit (set ConnectionStrings__postgres)",
+        ["file"] = "stores the body in a durable file and the file name in SQLite",
     };
 
-    /// <summary>Serves until it is cancelled.</summary>
+    /// <summary>Runs the named server until canceled.</summary>
     public static async Task RunAsync(string name, string directory, int sizeBytes, string readyFile, CancellationToken cancellationToken)
     {
         using var committer = name is "inline" or "file" ? new GroupCommitter(directory) : null;
@@ -30,7 +30,7 @@ internal static class SpikeCatalog
             "inline" => BodySpikes.PutInline(committer!),
             "postgres" => BodySpikes.PutInPostgres(groups!),
             "file" => FileSpikes.Put(directory, committer!),
-            _ => throw new LoadException($"There is no spike '{name}'."),
+            _ => throw new LoadException($"Unknown baseline server '{name}'."),
         };
         await SpikeServer.RunAsync(handler, readyFile, cancellationToken);
     }

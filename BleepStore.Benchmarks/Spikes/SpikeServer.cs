@@ -7,12 +7,12 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Benchmarks.Spikes;
 
 /// <summary>
-/// Kestrel with one handler and nothing around it: what the same machine and runtime can do at the very least cost. Runs as a process of its own, so
-/// that its time can be told from the generator's.
+/// A Kestrel server with one handler and no middleware, which gives a lower bound on request cost. It runs in its own process so that its CPU time is
+/// measured separately from the load generator's.
 /// </summary>
 internal static class SpikeServer
 {
-    /// <summary>Serves on a free port, writes where to the ready file, and runs until it is told to stop.</summary>
+    /// <summary>Listens on a free port, writes the URL to the ready file, and runs until canceled.</summary>
     public static async Task RunAsync(RequestDelegate handler, string readyFile, CancellationToken cancellationToken)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -29,7 +29,7 @@ internal static class SpikeServer
         await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    // The same form as the one of the server, so that whoever starts both reads one.
+    // Use BleepStore's ready file format so that the same code can launch both servers.
     private static async Task WriteReadyFileAsync(string path, string url, CancellationToken cancellationToken)
     {
         var unfinished = path + ".new";

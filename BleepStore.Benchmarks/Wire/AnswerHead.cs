@@ -3,7 +3,7 @@ using System.Text;
 
 namespace BleepStore.Benchmarks.Wire;
 
-/// <summary>What of an answer's header says where the answer ends.</summary>
+/// <summary>The response headers that determine message framing.</summary>
 internal readonly record struct AnswerHead(long ContentLength, bool IsChunked, bool Closes)
 {
     public static AnswerHead Parse(ReadOnlySpan<byte> head)
@@ -13,7 +13,7 @@ internal readonly record struct AnswerHead(long ContentLength, bool IsChunked, b
         var closes = false;
         while (true)
         {
-            // Lines after the first one, until the empty one.
+            // Advance to the next header line. An empty line ends the headers.
             head = head[(head.IndexOf((byte)'\n') + 1)..];
             var colon = head.IndexOf((byte)':');
             var end = head.IndexOf((byte)'\r');
@@ -22,12 +22,12 @@ internal readonly record struct AnswerHead(long ContentLength, bool IsChunked, b
                 return new AnswerHead(length, isChunked, closes);
             }
 
-            // Names are told apart by their length first: most lines are not looked at any further.
+            // Check the name length first to skip most headers cheaply.
             var name = head[..colon];
             switch (colon)
             {
                 case 14 when Ascii.EqualsIgnoreCase(name, "content-length"u8):
-                    length = Utf8Parser.TryParse(Value(head, colon, end), out length, out _) ? length : throw new IOException("Content-Length is no number.");
+                    length = Utf8Parser.TryParse(Value(head, colon, end), out length, out _) ? length : throw new IOException("The response has an invalid Content-Length.");
                     break;
                 case 17 when Ascii.EqualsIgnoreCase(name, "transfer-encoding"u8):
                     isChunked = true;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace BleepStore.Benchmarks.Wire;
 
-/// <summary>The CRCs that clients send with uploads, by table: made before the run, so speed is no matter, and independent of the server's.</summary>
+/// <summary>Table-driven upload CRCs, independent of the server's implementation. They are computed before the run, so speed is unimportant.</summary>
 internal sealed class Crc
 {
     private readonly ulong[] _table = new ulong[256];
@@ -26,10 +26,10 @@ internal sealed class Crc
 
     public static Crc Crc64Nvme { get; } = new("crc64nvme", 64, 0x9A6C9329AC4BC9B5);
 
-    /// <summary>The header or trailer that carries it.</summary>
+    /// <summary>The name of the checksum header or trailer.</summary>
     public string HeaderName { get; }
 
-    /// <summary>The checksum of all pieces together, as the header carries it.</summary>
+    /// <summary>Returns the Base64-encoded checksum of the concatenated buffers.</summary>
     public string Base64Of(IEnumerable<ArraySegment<byte>> pieces)
     {
         var value = _mask;

@@ -1,8 +1,8 @@
 namespace BleepStore.Benchmarks.Wire;
 
-/// <summary>What came back for one request.</summary>
+/// <summary>The status and size of an HTTP response.</summary>
 /// <param name="Status">The status code.</param>
-/// <param name="BodyBytes">Length of the body, which was read to its end.</param>
+/// <param name="BodyBytes">The length of the fully read body.</param>
 internal readonly record struct HttpAnswer(int Status, long BodyBytes)
 {
     public bool IsSuccess => Status is >= 200 and < 300;

@@ -6,8 +6,8 @@ using System.Text;
 namespace BleepStore.Benchmarks.Wire;
 
 /// <summary>
-/// One connection of a client that costs as little as a client can: blocking calls on a thread of its own, no allocation per request, bodies read and
-/// dropped. It reads HTTP/1.1 with Content-Length or chunks. For one thread.
+/// A low-overhead HTTP/1.1 client connection. It uses blocking I/O, allocates nothing per request, and discards response bodies. Supports
+/// Content-Length and chunked responses. Not thread-safe.
 /// </summary>
 internal sealed class HttpConnection : IDisposable
 {
@@ -29,16 +29,16 @@ internal sealed class HttpConnection : IDisposable
         _url = url;
     }
 
-    /// <summary>The last answer's head, as text, while <see cref="KeepsBodies"/>: for preparations, not for the measured path.</summary>
+    /// <summary>The last response's status line and headers. Captured only when <see cref="KeepsBodies"/> is set, for workload setup.</summary>
     public string LastHead { get; private set; } = "";
 
-    /// <summary>The first bytes of the last body: all of it while <see cref="KeepsBodies"/>, else of an error only.</summary>
+    /// <summary>The last response body if <see cref="KeepsBodies"/> is set. Otherwise, only the start of a possible error response is captured.</summary>
     public string LastBody => Encoding.UTF8.GetString(_kept.GetBuffer(), 0, (int)_kept.Length);
 
-    /// <summary>True keeps heads and bodies of good answers too.</summary>
+    /// <summary>Whether to also capture the headers and bodies of successful responses.</summary>
     public bool KeepsBodies { get; init; }
 
-    /// <summary>Sends the request and reads the whole answer; connects first where needed. After an exception the connection is closed.</summary>
+    /// <summary>Connects if necessary, sends the request and reads the full response. Closes the connection on any exception.</summary>
     public HttpAnswer Send(PreparedRequest request)
     {
         try
@@ -108,7 +108,7 @@ internal sealed class HttpConnection : IDisposable
             var sent = batch.Pieces.Length == 1 ? _socket!.Send(batch.Pieces[0]) : _socket!.Send(batch.Pieces);
             if (sent != batch.LengthBytes)
             {
-                throw new IOException($"Only {sent} of {batch.LengthBytes} bytes were taken.");
+                throw new IOException($"Only {sent} of {batch.LengthBytes} bytes were sent.");
             }
         }
     }
@@ -199,7 +199,7 @@ internal sealed class HttpConnection : IDisposable
             var line = ReadLine();
             if (!Utf8Parser.TryParse(_buffer.AsSpan(line.Start, line.Length), out long size, out _, 'x'))
             {
-                throw new IOException("The answer has a chunk without a size.");
+                throw new IOException("The response has an invalid chunk size.");
             }
 
             if (size == 0)
@@ -248,13 +248,13 @@ internal sealed class HttpConnection : IDisposable
         var free = _buffer.AsSpan(_end);
         if (free.IsEmpty)
         {
-            throw new IOException("The head of the answer is too long.");
+            throw new IOException("The response headers are too large.");
         }
 
         var count = _tls is not null ? _tls.Read(free) : _socket!.Receive(free);
         if (count == 0)
         {
-            throw new IOException("The server closed the connection before its answer ended.");
+            throw new IOException("The server closed the connection before the response was complete.");
         }
 
         _end += count;
@@ -262,5 +262,5 @@ internal sealed class HttpConnection : IDisposable
 
     // HTTP/1.1 200 OK
     private static int ParseStatus(ReadOnlySpan<byte> head)
-        => head.Length > 12 && Utf8Parser.TryParse(head[9..12], out int status, out _) ? status : throw new IOException("That is no HTTP answer.");
+        => head.Length > 12 && Utf8Parser.TryParse(head[9..12], out int status, out _) ? status : throw new IOException("The response has an invalid HTTP status line.");
 }

@@ -2,19 +2,19 @@ using System.Text;
 
 namespace BleepStore.Benchmarks.Wire;
 
-/// <summary>A request as the bytes that go to the socket, made before the run so that sending it costs next to nothing.</summary>
+/// <summary>A request that is serialized before the run to minimize the cost of sending it.</summary>
 internal sealed class PreparedRequest
 {
-    /// <summary>Bodies up to here go out with the head in one buffer; a copy is cheaper than a vector of buffers.</summary>
+    /// <summary>Bodies up to this size are copied into the header buffer, which is cheaper than vectored I/O.</summary>
     private const int OneBufferBytes = 16 << 10;
 
-    /// <summary>Buffers in one call; the kernel takes no more than 1,024.</summary>
+    /// <summary>The number of buffers per send call. The kernel limit is 1,024.</summary>
     private const int BuffersPerCall = 512;
 
-    /// <summary>Puts the bytes together.</summary>
+    /// <summary>Serializes the request.</summary>
     /// <param name="head">Request line and header lines, without the empty line.</param>
-    /// <param name="body">What follows it, in pieces that many requests may share.</param>
-    /// <param name="payloadBytes">What of it the server stores: counted in the figures.</param>
+    /// <param name="body">The body buffers, which may be shared between requests.</param>
+    /// <param name="payloadBytes">The payload size without framing, used to calculate throughput.</param>
     public PreparedRequest(string head, IReadOnlyList<ArraySegment<byte>> body, long payloadBytes)
     {
         var bytes = Encoding.ASCII.GetBytes(head + "\r\n");
@@ -26,20 +26,20 @@ internal sealed class PreparedRequest
         Batches = [.. pieces.Chunk(BuffersPerCall).Select(batch => new SendBatch(batch, batch.Sum(piece => (long)piece.Count)))];
     }
 
-    /// <summary>What is sent, one call each.</summary>
+    /// <summary>The buffers to send, grouped by send call.</summary>
     public IReadOnlyList<SendBatch> Batches { get; }
 
     public long PayloadBytes { get; }
 
-    /// <summary>True when the answer has no body, whatever its headers say.</summary>
+    /// <summary>Whether this is a HEAD request, whose response never has a body.</summary>
     public bool IsHead { get; }
 
-    /// <summary>Bytes that a good answer's body must have; null for any number.</summary>
+    /// <summary>The expected response body length, or null to accept any length.</summary>
     public long? AnswerBytes { get; init; }
 
-    /// <summary>True when the status may be good and the body still tell an error, so that the body is read.</summary>
+    /// <summary>Whether the body must be checked for an error even if the status indicates success.</summary>
     public bool MayHideError { get; init; }
 }
 
-/// <summary>Buffers that go to the socket in one call.</summary>
+/// <summary>Buffers sent in a single socket call.</summary>
 internal sealed record SendBatch(ArraySegment<byte>[] Pieces, long LengthBytes);

@@ -5,14 +5,13 @@ using System.Text;
 namespace BleepStore.Benchmarks.Wire;
 
 /// <summary>
-/// Signs what the generator sends, with Signature Version 4 and one signing key for the whole run. Shares no code with the server, so that a load run
-/// also proves that somebody else's signatures are accepted.
+/// Signs requests with Signature Version 4 and a cached signing key. It shares no code with the server, so load runs also test interoperability.
 /// </summary>
 internal sealed class RequestSigner
 {
     public const string UnsignedPayload = "UNSIGNED-PAYLOAD";
 
-    /// <summary>A week: the longest that S3 allows.</summary>
+    /// <summary>One week, the maximum that S3 allows.</summary>
     private const string Expires = "604800";
 
     private readonly S3Endpoint _endpoint;
@@ -29,7 +28,7 @@ internal sealed class RequestSigner
             Encoding.UTF8.GetBytes("AWS4" + endpoint.SecretKey), (key, part) => HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(part)));
     }
 
-    /// <summary>The target of a presigned request: path, query and signature.</summary>
+    /// <summary>Returns the path and query string of a presigned URL.</summary>
     public string Presign(string method, string path, params IEnumerable<(string Name, string Value)> parameters)
     {
         var query = CanonicalQuery(parameters.Concat(
@@ -44,12 +43,12 @@ internal sealed class RequestSigner
         return $"{path}?{query}&X-Amz-Signature={signature}";
     }
 
-    /// <summary>The header lines of a request that is signed in its header, each ended by CR LF, and the signature that chunks go on from.</summary>
+    /// <summary>Signs a request. Returns its CRLF-terminated header lines and the seed signature for chunk signing.</summary>
     /// <param name="method">The request's method.</param>
-    /// <param name="path">Its raw path.</param>
-    /// <param name="query">Its canonical query, see <see cref="CanonicalQuery"/>.</param>
-    /// <param name="payloadHash">What <c>x-amz-content-sha256</c> says.</param>
-    /// <param name="headers">Further headers, with lower-case names; all are signed.</param>
+    /// <param name="path">The raw request path.</param>
+    /// <param name="query">The query string from <see cref="CanonicalQuery"/>.</param>
+    /// <param name="payloadHash">The <c>x-amz-content-sha256</c> value.</param>
+    /// <param name="headers">Additional headers to sign, with lowercase names.</param>
     public (string Lines, string Signature) SignHeaders(
         string method, string path, string query, string payloadHash, params IEnumerable<(string Name, string Value)> headers)
     {
@@ -64,11 +63,11 @@ internal sealed class RequestSigner
         return ($"{lines}authorization: AWS4-HMAC-SHA256 Credential={_endpoint.AccessKey}/{_scope},SignedHeaders={signed},Signature={signature}\r\n", signature);
     }
 
-    /// <summary>The signature of one chunk, given the one before it and the hash of its data.</summary>
+    /// <summary>Computes a chunk signature from the previous signature and the chunk's hash.</summary>
     public string SignChunk(string previous, string dataHash)
         => HmacHex($"AWS4-HMAC-SHA256-PAYLOAD\n{_date}\n{_scope}\n{previous}\n{HashHex([])}\n{dataHash}");
 
-    /// <summary>Names and values escaped and sorted, as they are signed and sent.</summary>
+    /// <summary>Escapes and sorts the parameters into a canonical query string.</summary>
     public static string CanonicalQuery(IEnumerable<(string Name, string Value)> parameters)
         => string.Join('&', parameters
             .Select(parameter => (Name: Uri.EscapeDataString(parameter.Name), Value: Uri.EscapeDataString(parameter.Value)))

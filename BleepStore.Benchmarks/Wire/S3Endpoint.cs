@@ -1,11 +1,11 @@
 namespace BleepStore.Benchmarks.Wire;
 
-/// <summary>A server under load: where it is, and with whose keys its requests are signed. Path style.</summary>
+/// <summary>The address and credentials of a server under test. Requests use path-style addressing.</summary>
 internal sealed record S3Endpoint(Uri Url, string AccessKey, string SecretKey, string Region, string Bucket)
 {
     /// <summary>The value of the Host header, which every signature covers.</summary>
     public string Host => Url.Authority;
 
-    /// <summary>The raw path of an object. Keys here are made of characters that are never escaped.</summary>
+    /// <summary>Returns an object's raw path. Benchmark keys never need escaping.</summary>
     public string PathOf(string key) => $"/{Bucket}/{key}";
 }

@@ -4,7 +4,7 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>A PUT whose body is in the <c>aws-chunked</c> coding: between the chunk's heads, the payload's own memory is sent.</summary>
+/// <summary>Builds <c>aws-chunked</c> PUT requests that reuse the payload's buffers.</summary>
 internal sealed class ChunkedUpload(RequestSigner signer, string path, string query, Payload payload)
 {
     private const string SignedForm = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD";
@@ -13,10 +13,10 @@ internal sealed class ChunkedUpload(RequestSigner signer, string path, string qu
     private static readonly PayloadChunk End = new(ArraySegment<byte>.Empty, RequestSigner.HashHex([]));
     private static readonly ArraySegment<byte> LineEnd = Ascii("\r\n");
 
-    /// <summary>Every chunk is signed, on from the request's own signature.</summary>
+    /// <summary>Builds a request with chained chunk signatures.</summary>
     public PreparedRequest Signed()
     {
-        // Signatures have one length, so that of the body is known before it is signed.
+        // Signatures have a fixed length, so the body length can be calculated before signing.
         var chunks = payload.Chunks.Append(End).ToArray();
         var length = chunks.Sum(chunk => (long)ChunkHead(chunk, new string('0', 64)).Length + chunk.Bytes.Count + 2);
         var (lines, signature) = Sign(SignedForm, length);
@@ -30,7 +30,7 @@ internal sealed class ChunkedUpload(RequestSigner signer, string path, string qu
         return new PreparedRequest(lines, body, payload.LengthBytes);
     }
 
-    /// <summary>Unsigned chunks, with a checksum behind them.</summary>
+    /// <summary>Builds a request with unsigned chunks and a trailing checksum.</summary>
     public PreparedRequest WithTrailer(Crc checksum)
     {
         var body = new List<ArraySegment<byte>>();

@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>CompleteMultipartUpload of uploads whose parts were sent before the run.</summary>
+/// <summary>Completes multipart uploads whose parts were uploaded during setup.</summary>
 internal sealed class CompleteUploadWorkload(RequestFactory requests, int uploads, int parts, long partBytes) : Workload
 {
     private readonly Payload _payload = new(partBytes);

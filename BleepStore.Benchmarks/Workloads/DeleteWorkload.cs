@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>DELETE of objects that are there: one by one, or by DeleteObjects of a thousand.</summary>
+/// <summary>Deletes existing objects, either individually or in DeleteObjects batches of 1,000.</summary>
 internal sealed class DeleteWorkload(RequestFactory requests, bool isBatch, long sizeBytes, int keys) : Workload
 {
     public const int BatchKeys = 1000;

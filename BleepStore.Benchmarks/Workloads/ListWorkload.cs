@@ -5,7 +5,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>Where in the list a page begins.</summary>
+/// <summary>The position of a page within a listing.</summary>
 internal enum ListPosition
 {
     Start,
@@ -13,9 +13,7 @@ internal enum ListPosition
     End,
 }
 
-/// <summary>
-/// ListObjectsV2: a page of 1,000 among many keys, or the 100 common prefixes that the same number of keys have.
-/// </summary>
+/// <summary>Sends ListObjectsV2 requests for a page of 1,000 keys or, with a delimiter, 100 common prefixes.</summary>
 internal sealed partial class ListWorkload(RequestFactory requests, int keys, ListPosition position, bool hasDelimiter, bool isFilled) : Workload
 {
     public const int PageKeys = 1000;
@@ -24,7 +22,7 @@ internal sealed partial class ListWorkload(RequestFactory requests, int keys, Li
     private bool _isPrepared = isFilled;
     private long? _answerBytes;
 
-    // The number of the page's first key.
+    // The index of the first key on the page.
     private int First => position switch
     {
         ListPosition.Middle => keys / 2,
@@ -39,12 +37,12 @@ internal sealed partial class ListWorkload(RequestFactory requests, int keys, Li
             preparation.SendAll(KeysOf(keys, hasDelimiter).Select(key => requests.Put(key, Payload.Empty, UploadProof.Presigned)));
         }
 
-        // From here on every answer must be as long as this page, which holds what it should.
+        // Validate one page now. During the run, responses are checked only against its length.
         var page = preparation.Send(requests.List(Parameters()), connection => connection.LastBody);
         var expected = hasDelimiter ? Math.Min(keys, Prefixes) : Math.Min(keys - First, PageKeys);
         if (!KeyCount().Match(page).ValueSpan.SequenceEqual(string.Create(CultureInfo.InvariantCulture, $"<KeyCount>{expected}</KeyCount>")))
         {
-            throw new LoadException($"The page does not hold {expected} keys: {page[..Math.Min(page.Length, 400)]}");
+            throw new LoadException($"Expected {expected} keys in the list response: {page[..Math.Min(page.Length, 400)]}");
         }
 
         _isPrepared = true;
@@ -53,7 +51,7 @@ internal sealed partial class ListWorkload(RequestFactory requests, int keys, Li
 
     public override IReadOnlyList<IRequestSource> Open(int connections) => Ring([requests.List(Parameters(), _answerBytes)], connections);
 
-    /// <summary>The keys that such a list needs, in order.</summary>
+    /// <summary>Generates the workload's keys in sorted order.</summary>
     public static IEnumerable<string> KeysOf(int count, bool hasDelimiter)
     {
         var perPrefix = Math.Max(1, count / Prefixes);

@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>45% GET, 30% HEAD, 15% PUT and 10% DELETE of what was put, in an order that is the same in every run.</summary>
+/// <summary>A deterministic mix of 45% GET, 30% HEAD, 15% PUT and 10% DELETE. Deletes use the same keys as the PUTs.</summary>
 internal sealed class MixedWorkload(RequestFactory requests, long sizeBytes, int keys, UploadProof proof) : Workload
 {
     private static readonly byte[] Order = CreateOrder();

@@ -4,19 +4,19 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>An open upload.</summary>
+/// <summary>An in-progress multipart upload.</summary>
 internal sealed record OpenUpload(string Key, string UploadId);
 
-/// <summary>Opens uploads and sends their parts before a run.</summary>
+/// <summary>Creates multipart uploads and their parts during setup.</summary>
 internal static partial class MultipartUploads
 {
-    /// <summary>Opens uploads of keys <c>multipart/…</c>.</summary>
+    /// <summary>Creates uploads under the <c>multipart/</c> prefix.</summary>
     public static OpenUpload[] Open(RequestFactory requests, Preparation preparation, int count)
         => [.. Enumerable.Range(0, count)
             .Select(number => string.Create(CultureInfo.InvariantCulture, $"multipart/{number:d4}"))
             .Select(key => new OpenUpload(key, preparation.Send(requests.CreateUpload(key), connection => UploadId().Match(connection.LastBody).Groups["id"].Value)))];
 
-    /// <summary>Sends one part and gives its ETag, in quotes as S3 gives it.</summary>
+    /// <summary>Uploads a part and returns its quoted ETag.</summary>
     public static string SendPart(RequestFactory requests, Preparation preparation, OpenUpload upload, int partNumber, Payload payload)
         => preparation.Send(
             requests.UploadPart(upload.Key, upload.UploadId, partNumber, payload), connection => ETag().Match(connection.LastHead).Groups["tag"].Value);

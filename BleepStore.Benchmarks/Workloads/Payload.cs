@@ -3,10 +3,10 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>The bytes that uploads send: pseudo-random, the same in every run, in pieces that all requests share.</summary>
+/// <summary>Deterministic pseudorandom upload data, stored in buffers that all requests share.</summary>
 internal sealed class Payload
 {
-    /// <summary>What the AWS SDKs put into one chunk.</summary>
+    /// <summary>The chunk size used by the AWS SDKs.</summary>
     private const int ChunkBytes = 64 << 10;
 
     private const int PieceBytes = 1 << 20;
@@ -40,13 +40,13 @@ internal sealed class Payload
 
     public IReadOnlyList<ArraySegment<byte>> Pieces { get; }
 
-    /// <summary>SHA-256 of it all, in hex.</summary>
+    /// <summary>The hex-encoded SHA-256 of the payload.</summary>
     public string Sha256 => _sha256.Value;
 
-    /// <summary>All bytes as the chunks of an <c>aws-chunked</c> body, without the empty last one.</summary>
+    /// <summary>The payload split into <c>aws-chunked</c> chunks, excluding the final empty chunk.</summary>
     public IReadOnlyList<PayloadChunk> Chunks => _chunks.Value;
 
-    /// <summary>The checksum in base64. For one thread.</summary>
+    /// <summary>Returns the Base64-encoded checksum. Not thread-safe.</summary>
     public string ChecksumOf(Crc crc)
     {
         if (!_checksums.TryGetValue(crc, out var value))

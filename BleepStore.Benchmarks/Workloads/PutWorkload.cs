@@ -3,10 +3,10 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>PUT of objects of one size: keys that are new in every run, and the same ones again when they are used up, unless each is put once.</summary>
+/// <summary>Uploads fixed-size objects. Each run uses new keys and either cycles through them or writes each key once.</summary>
 internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int keys, UploadProof proof, bool isOnce = false) : Workload
 {
-    /// <summary>What a run may leave behind; more is deleted after it, so that no disk fills.</summary>
+    /// <summary>Runs that write more than this delete their objects afterward to avoid filling the disk.</summary>
     private const long LeftBytes = 64 << 20;
 
     private readonly Payload _payload = new(sizeBytes);
@@ -29,6 +29,6 @@ internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int k
         }
     }
 
-    /// <summary>A key of the present run.</summary>
+    /// <summary>Returns a key for the current run.</summary>
     public string KeyOf(int number) => string.Create(CultureInfo.InvariantCulture, $"put/{sizeBytes}/{proof.Form}-{proof.Checksum?.HeaderName}/{_run}/{number:d6}");
 }

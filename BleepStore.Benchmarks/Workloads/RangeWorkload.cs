@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>GET of 4 KiB at random offsets of one large object.</summary>
+/// <summary>Reads 4 KiB ranges at random offsets in one large object.</summary>
 internal sealed class RangeWorkload(RequestFactory requests, long sizeBytes) : Workload
 {
     private const int RangeBytes = 4 << 10;

@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>GET or HEAD of objects of one size, round and round.</summary>
+/// <summary>Cycles through fixed-size objects with GET or HEAD requests.</summary>
 internal sealed class ReadWorkload(RequestFactory requests, bool isHead, long sizeBytes, int keys) : Workload
 {
     private bool _isPrepared;

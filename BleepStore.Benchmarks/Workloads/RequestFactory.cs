@@ -5,7 +5,7 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>Makes the requests of S3's operations for one server, ready to be sent within the quarter of an hour that their signatures last.</summary>
+/// <summary>Builds signed S3 requests for one server. Header signatures expire after 15 minutes.</summary>
 internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 {
     private static readonly TimeSpan SignerAge = TimeSpan.FromMinutes(3);
@@ -52,7 +52,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 
     public PreparedRequest Put(string key, Payload payload, UploadProof proof) => Upload(endpoint.PathOf(key), [], payload, proof);
 
-    /// <summary>DeleteObjects in the quiet form, where the answer names errors only.</summary>
+    /// <summary>Builds a DeleteObjects request in quiet mode, which reports only errors.</summary>
     public PreparedRequest DeleteObjects(IEnumerable<string> keys)
     {
         var document = $"<Delete><Quiet>true</Quiet>{string.Concat(keys.Select(key => $"<Object><Key>{key}</Key></Object>"))}</Delete>";
@@ -68,7 +68,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
             payload,
             UploadProof.Presigned);
 
-    /// <summary>CompleteMultipartUpload of the parts from 1 on, with these ETags.</summary>
+    /// <summary>Builds a CompleteMultipartUpload request with parts numbered from 1.</summary>
     public PreparedRequest CompleteUpload(string key, string uploadId, IReadOnlyList<string> eTags)
     {
         var parts = eTags.Select((eTag, index) =>
@@ -112,7 +112,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
         IEnumerable<(string Name, string Value)> headers)
         => SignedHead("PUT", path, RequestSigner.CanonicalQuery(parameters), payload, payloadHash, headers);
 
-    // S3 wants a digest of such documents in any case. A good status may hide an error that occurred after it was sent.
+    // S3 expects a digest of the XML body. These operations can report an error in the body of a 200 response.
     private PreparedRequest Document(string path, IEnumerable<(string Name, string Value)> parameters, string document)
     {
         var bytes = Encoding.UTF8.GetBytes(document);

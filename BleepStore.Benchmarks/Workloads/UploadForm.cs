@@ -2,16 +2,16 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>How an upload proves who sends it and that its bytes arrived.</summary>
+/// <summary>How an upload is signed and its payload verified.</summary>
 internal enum UploadForm
 {
-    /// <summary>Signed in the URL; nothing is said of the body.</summary>
+    /// <summary>A presigned URL with an unsigned payload.</summary>
     Presigned,
 
-    /// <summary>Signed in the header with UNSIGNED-PAYLOAD: what SDKs send over TLS.</summary>
+    /// <summary>A header signature with UNSIGNED-PAYLOAD, as SDKs use over TLS.</summary>
     Unsigned,
 
-    /// <summary>Signed in the header with the SHA-256 of the body.</summary>
+    /// <summary>A header signature that covers the body's SHA-256.</summary>
     Sha256,
 
     /// <summary>STREAMING-AWS4-HMAC-SHA256-PAYLOAD: a signature in every chunk.</summary>
@@ -21,12 +21,12 @@ internal enum UploadForm
     Trailer,
 }
 
-/// <summary>A form and the checksum that goes with it: in a header, or in the trailer.</summary>
+/// <summary>A signing mode and an optional header or trailer checksum.</summary>
 internal sealed record UploadProof(UploadForm Form, Crc? Checksum)
 {
     public static UploadProof Presigned { get; } = new(UploadForm.Presigned, Checksum: null);
 
-    /// <summary>By the name that the command line has for the form; null for a name that it has not.</summary>
+    /// <summary>Parses a <c>--form</c> value. Returns null if it is unknown.</summary>
     public static UploadForm? FindForm(string name) => name switch
     {
         "presigned" => UploadForm.Presigned,
@@ -37,7 +37,7 @@ internal sealed record UploadProof(UploadForm Form, Crc? Checksum)
         _ => null,
     };
 
-    /// <summary>By the name that the command line has for the checksum; null for <c>none</c>.</summary>
+    /// <summary>Parses a <c>--checksum</c> value. Returns null for <c>none</c>.</summary>
     public static Crc? FindChecksum(string name) => name switch
     {
         "crc32" => Crc.Crc32,

@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>UploadPart: the parts of several uploads, each once; the uploads are aborted after the run.</summary>
+/// <summary>Uploads each part of several multipart uploads once, then aborts the uploads after the run.</summary>
 internal sealed class UploadPartWorkload(RequestFactory requests, int uploads, int parts, long partBytes) : Workload
 {
     private readonly Payload _payload = new(partBytes);

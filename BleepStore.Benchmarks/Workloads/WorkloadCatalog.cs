@@ -2,12 +2,12 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Workloads;
 
-/// <summary>What a workload is made of. Null takes the default of the kind.</summary>
+/// <summary>Workload parameters. Null values select the workload's defaults.</summary>
 internal sealed record WorkloadSettings
 {
     public long? SizeBytes { get; init; }
 
-    /// <summary>Objects, or uploads of a multipart workload.</summary>
+    /// <summary>The number of objects, or the number of uploads for multipart workloads.</summary>
     public int? Keys { get; init; }
 
     public UploadProof Proof { get; init; } = UploadProof.Presigned;
@@ -16,7 +16,7 @@ internal sealed record WorkloadSettings
 
     public bool HasDelimiter { get; init; }
 
-    /// <summary>True when the keys of a list are there already.</summary>
+    /// <summary>Whether the keys for a list workload already exist.</summary>
     public bool IsFilled { get; init; }
 
     public int Parts { get; init; } = 64;
@@ -24,24 +24,24 @@ internal sealed record WorkloadSettings
     public long PartBytes { get; init; } = 5 << 20;
 }
 
-/// <summary>The workloads by name.</summary>
+/// <summary>The available workloads.</summary>
 internal static class WorkloadCatalog
 {
     private const long MostPreparedBytes = 1L << 30;
 
-    /// <summary>The names, each with what it does.</summary>
+    /// <summary>Maps workload names to help text.</summary>
     public static IReadOnlyDictionary<string, string> Names { get; } = new Dictionary<string, string>
     {
-        ["get"] = "GET of --keys objects of --size",
-        ["head"] = "HEAD of them",
-        ["put"] = "PUT of --size, as --form says, with --checksum",
-        ["delete"] = "DELETE of --keys objects",
-        ["delete-batch"] = "DeleteObjects of 1,000 keys each",
-        ["range"] = "GET of 4 KiB at random offsets of one object of --size (default 1GiB)",
-        ["list"] = "1,000 of --keys keys (default 100,000) from --at; with --delimiter, the 100 common prefixes that they have",
-        ["upload"] = "UploadPart: --parts of --part-size for each of --keys uploads (default 4)",
-        ["complete"] = "CompleteMultipartUpload of --parts parts, --keys times (default 4)",
-        ["mixed"] = "45% GET, 30% HEAD, 15% PUT, 10% DELETE of --size",
+        ["get"] = "GET --keys objects of --size bytes",
+        ["head"] = "HEAD --keys objects",
+        ["put"] = "PUT objects of --size bytes using --form and --checksum",
+        ["delete"] = "DELETE --keys objects",
+        ["delete-batch"] = "DeleteObjects in batches of 1,000 keys",
+        ["range"] = "GET random 4 KiB ranges from an object of --size bytes (default 1GiB)",
+        ["list"] = "list 1,000 of --keys keys (default 100,000) starting at --at, or 100 common prefixes with --delimiter",
+        ["upload"] = "upload --parts parts of --part-size bytes to each of --keys uploads (default 4)",
+        ["complete"] = "complete --keys uploads (default 4) of --parts parts each",
+        ["mixed"] = "45% GET, 30% HEAD, 15% PUT and 10% DELETE on objects of --size bytes",
     };
 
     public static Workload Create(string name, RequestFactory requests, WorkloadSettings settings)
@@ -60,7 +60,7 @@ internal static class WorkloadCatalog
             "upload" => new UploadPartWorkload(requests, settings.Keys ?? 4, settings.Parts, settings.PartBytes),
             "complete" => new CompleteUploadWorkload(requests, settings.Keys ?? 4, settings.Parts, settings.PartBytes),
             "mixed" => new MixedWorkload(requests, size, keys, settings.Proof),
-            _ => throw new LoadException($"There is no workload '{name}'."),
+            _ => throw new LoadException($"Unknown workload '{name}'."),
         };
     }
 }
