@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Creates a fresh, journaled ext4 image for write benchmarks. An aged file system skews the results, and creating files
 # is much slower without a journal. Requires root and a loop device.
-#   mkdisk.sh up DIR      makes DIR/mnt
-#   mkdisk.sh down DIR    removes it
+#   mkdisk.sh up DIR      create the image and mount it at DIR/mnt
+#   mkdisk.sh down DIR    unmount and delete the image
 #   SIZE=40G mkdisk.sh up DIR
 set -euo pipefail
 if [[ $# != 2 ]]; then

@@ -17,7 +17,7 @@ internal static class AgedBars
         "aged",
         context => Task.FromResult(CreateProbes(context)),
         [
-            Bar.AtMost("PUT in an aged store, p99.9 against p50", 10, Figure.P999(Write), Figure.Median(Write)),
+            Bar.AtMost("PUT in an aged store, p99.9 vs. p50", 10, Figure.P999(Write), Figure.Median(Write)),
             Bar.AtMost("PUT in an aged store, maximum latency", 100_000, Figure.Longest(Write)),
             Bar.AtMost("GET p99 in an aged store, under load vs. idle", 1.5, Figure.P99(Read), Figure.P99(Idle)),
         ])

@@ -17,7 +17,7 @@ internal static class DeleteBars
                 context.Store(Put, "put", WriteBars.Small(context.Scale)),
                 context.Store(Delete, "delete", new WorkloadSettings { Keys = context.Scale.DeletedKeys }),
             ]),
-            [Bar.AtLeast("DELETE, against PUT 1 KiB", 1, Figure.Rate(Delete), Figure.Rate(Put))]),
+            [Bar.AtLeast("DELETE vs. PUT 1 KiB", 1, Figure.Rate(Delete), Figure.Rate(Put))]),
         new("delete-batch", context => Task.FromResult<IReadOnlyList<IProbe>>(
             [context.Store(Batch, "delete-batch", new WorkloadSettings { Keys = context.Scale.BatchDeletedKeys })]),
             [Bar.AtLeast("DeleteObjects", 20_000, new Figure(Batch, "keys/s", result => result.OperationsPerSecond * DeleteWorkload.BatchKeys))]),

@@ -33,8 +33,8 @@ internal static class MultipartBars
                 .. context.Peer("peer UploadPart 5 MiB", "upload", Parts(context.Scale)),
             ]),
             [
-                PeerBars.CephAtLeast("UploadPart 5 MiB, against Ceph", 1, Figure.Throughput(Upload), Figure.Throughput("peer UploadPart 5 MiB")),
-                PeerBars.MinioAtLeast("UploadPart 5 MiB, against MinIO, which does not sync", 0.7, Figure.Throughput(Upload), Figure.Throughput("peer UploadPart 5 MiB")),
+                PeerBars.CephAtLeast("UploadPart 5 MiB vs. Ceph", 1, Figure.Throughput(Upload), Figure.Throughput("peer UploadPart 5 MiB")),
+                PeerBars.MinioAtLeast("UploadPart 5 MiB vs. MinIO, which does not sync", 0.7, Figure.Throughput(Upload), Figure.Throughput("peer UploadPart 5 MiB")),
             ]),
     ];
 

@@ -23,9 +23,9 @@ internal static class ReadBars
                 .. context.Peer("peer GET 1 KiB", "get", Small(context.Scale)),
             ],
             [
-                Bar.AtMost("GET 1 KiB, against bare Kestrel with a file", 2.5, Figure.Cpu(Get1K), Figure.Cpu("bare GET 1 KiB")),
-                PeerBars.CephAtMost("GET 1 KiB, against Ceph", 0.1, Figure.Cpu(Get1K), Figure.Cpu("peer GET 1 KiB")),
-                PeerBars.MinioAtLeast("GET 1 KiB, against MinIO", 2.5, Figure.Rate(Get1K), Figure.Rate("peer GET 1 KiB")),
+                Bar.AtMost("GET 1 KiB vs. bare Kestrel with a file", 2.5, Figure.Cpu(Get1K), Figure.Cpu("bare GET 1 KiB")),
+                PeerBars.CephAtMost("GET 1 KiB vs. Ceph", 0.1, Figure.Cpu(Get1K), Figure.Cpu("peer GET 1 KiB")),
+                PeerBars.MinioAtLeast("GET 1 KiB vs. MinIO", 2.5, Figure.Rate(Get1K), Figure.Rate("peer GET 1 KiB")),
             ]),
         new("head", async context =>
             [
@@ -40,8 +40,8 @@ internal static class ReadBars
                 .. context.Peer("peer GET 1 MiB", "get", Medium(context.Scale)),
             ],
             [
-                Bar.AtMost("GET 1 MiB, against bare Kestrel with a file", 1.2, Figure.Cpu(Get1M), Figure.Cpu("bare GET 1 MiB")),
-                PeerBars.Shown("GET 1 MiB, against the peer", Figure.Cpu(Get1M), Figure.Cpu("peer GET 1 MiB")),
+                Bar.AtMost("GET 1 MiB vs. bare Kestrel with a file", 1.2, Figure.Cpu(Get1M), Figure.Cpu("bare GET 1 MiB")),
+                PeerBars.Shown("GET 1 MiB vs. the peer", Figure.Cpu(Get1M), Figure.Cpu("peer GET 1 MiB")),
             ]),
         new("get-64m", async context =>
             [
@@ -49,7 +49,7 @@ internal static class ReadBars
                 await context.SpikeAsync("bare GET 64 MiB", "get", "get", Large(context.Scale)),
             ],
             [
-                Bar.AtMost("GET 64 MiB, against bare Kestrel with a file", 1.1, Figure.Cpu(GetLarge), Figure.Cpu("bare GET 64 MiB")),
+                Bar.AtMost("GET 64 MiB vs. bare Kestrel with a file", 1.1, Figure.Cpu(GetLarge), Figure.Cpu("bare GET 64 MiB")),
                 Bar.AtMost("GET 64 MiB, memory", 30, Figure.AddedMemory(GetLarge)),
             ]),
         new("range", context => Task.FromResult<IReadOnlyList<Load.IProbe>>(

@@ -26,15 +26,15 @@ internal static class WriteBars
             ],
             [
                 Bar.AtLeast("PUT 1 KiB vs. bare SQLite inserts", 0.7, Figure.Rate(Put1K), Figure.Rate("rows with bodies")),
-                PeerBars.CephAtLeast("PUT 1 KiB, against Ceph", 8, Figure.Rate(Put1K), Figure.Rate("peer PUT 1 KiB")),
-                PeerBars.MinioAtLeast("PUT 1 KiB, against MinIO, which does not sync", 4, Figure.Rate(Put1K), Figure.Rate("peer PUT 1 KiB")),
+                PeerBars.CephAtLeast("PUT 1 KiB vs. Ceph", 8, Figure.Rate(Put1K), Figure.Rate("peer PUT 1 KiB")),
+                PeerBars.MinioAtLeast("PUT 1 KiB vs. MinIO, which does not sync", 4, Figure.Rate(Put1K), Figure.Rate("peer PUT 1 KiB")),
             ]),
         new("put-1k-single", context => Task.FromResult<IReadOnlyList<IProbe>>(
             [
                 context.Store(Single, "put", Small(context.Scale), connections: 1),
                 new AppendProbe("one durable append", context.Bed.DataDirectory, context.Scale),
             ]),
-            [Bar.AtMost("PUT 1 KiB on one connection, against a durable append of 4 KiB", 1.3, Figure.Median(Single), Figure.Median("one durable append"))]),
+            [Bar.AtMost("PUT 1 KiB on one connection vs. a durable append of 4 KiB", 1.3, Figure.Median(Single), Figure.Median("one durable append"))]),
         new("put-64k", async context =>
             [
                 context.Store(Put64K, "put", Middle(context.Scale)),
@@ -49,9 +49,9 @@ internal static class WriteBars
                 .. context.Peer("peer PUT 1 MiB", "put", Medium(context.Scale)),
             ],
             [
-                Bar.AtMost("PUT 1 MiB, against bare Kestrel with MD5", 1.5, Figure.Cpu(Put1M), Figure.Cpu("bare MD5 of 1 MiB")),
-                PeerBars.CephAtLeast("PUT 1 MiB, against Ceph", 1, Figure.Rate(Put1M), Figure.Rate("peer PUT 1 MiB")),
-                PeerBars.MinioAtLeast("PUT 1 MiB, against MinIO, which does not sync", 0.5, Figure.Rate(Put1M), Figure.Rate("peer PUT 1 MiB")),
+                Bar.AtMost("PUT 1 MiB vs. bare Kestrel with MD5", 1.5, Figure.Cpu(Put1M), Figure.Cpu("bare MD5 of 1 MiB")),
+                PeerBars.CephAtLeast("PUT 1 MiB vs. Ceph", 1, Figure.Rate(Put1M), Figure.Rate("peer PUT 1 MiB")),
+                PeerBars.MinioAtLeast("PUT 1 MiB vs. MinIO, which does not sync", 0.5, Figure.Rate(Put1M), Figure.Rate("peer PUT 1 MiB")),
             ]),
         Forms("forms-1k", Put1K, Small),
         Forms("forms-1m", Put1M, Medium),
@@ -65,9 +65,9 @@ internal static class WriteBars
             ]),
             [
                 Bar.AddsAtMost("SHA-256 overhead for 1 MiB", 600, Figure.Cpu($"{Put1M}, SHA-256"), Figure.Cpu(Unsigned)),
-                Bar.AtMost("CRC32 of 1 MiB, against none", 1.03, Figure.Cpu($"{Put1M}, CRC32"), Figure.Cpu(Unsigned)),
-                Bar.AtMost("CRC32C of 1 MiB, against none", 1.03, Figure.Cpu($"{Put1M}, CRC32C"), Figure.Cpu(Unsigned)),
-                Bar.AtMost("CRC64NVME of 1 MiB, against none", 1.03, Figure.Cpu($"{Put1M}, CRC64NVME"), Figure.Cpu(Unsigned)),
+                Bar.AtMost("CRC32 of 1 MiB vs. no checksum", 1.03, Figure.Cpu($"{Put1M}, CRC32"), Figure.Cpu(Unsigned)),
+                Bar.AtMost("CRC32C of 1 MiB vs. no checksum", 1.03, Figure.Cpu($"{Put1M}, CRC32C"), Figure.Cpu(Unsigned)),
+                Bar.AtMost("CRC64NVME of 1 MiB vs. no checksum", 1.03, Figure.Cpu($"{Put1M}, CRC64NVME"), Figure.Cpu(Unsigned)),
             ]),
     ];
 
@@ -93,6 +93,6 @@ internal static class WriteBars
                 context.Store(presigned, "put", settings(context.Scale)),
                 .. forms.Select(form => context.Store($"{size}, {form.Name}", "put", settings(context.Scale) with { Proof = new UploadProof(form.Form, Checksum: null) })),
             ]),
-            [.. forms.Select(form => Bar.AtMost($"{size}, {form.Name}, against presigned", 1.3, Figure.Cpu($"{size}, {form.Name}"), Figure.Cpu(presigned)))]);
+            [.. forms.Select(form => Bar.AtMost($"{size}, {form.Name} vs. presigned", 1.3, Figure.Cpu($"{size}, {form.Name}"), Figure.Cpu(presigned)))]);
     }
 }

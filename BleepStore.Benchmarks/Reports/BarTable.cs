@@ -26,11 +26,11 @@ internal static class BarTable
         return BarChart.Draw(title, [("Upper limits (lower is better)", Bars(isAtMost: true)), ("Lower limits (higher is better)", Bars(isAtMost: false))], MarkFraction);
     }
 
-    private static string Verdict(BarOutcome outcome) => double.IsInfinity(outcome.Limit) ? "      " : outcome.Holds ? "holds " : "MISSES";
+    private static string Verdict(BarOutcome outcome) => double.IsInfinity(outcome.Limit) ? "      " : outcome.Holds ? "met   " : "MISSED";
 
     private static string Describe(BarOutcome outcome)
     {
-        var reference = outcome.Reference is { } value ? $" against {Number(value)} ({outcome.ReferenceName})" : "";
+        var reference = outcome.Reference is { } value ? $" vs. {Number(value)} ({outcome.ReferenceName})" : "";
         return $"{Number(outcome.Figure)} {outcome.Unit}{reference}{(outcome.Kind == BarKind.Value ? $"; {Limit(outcome)}" : $": {Measure(outcome)}")}";
     }
 
@@ -42,7 +42,7 @@ internal static class BarTable
     };
 
     private static string Limit(BarOutcome outcome)
-        => double.IsInfinity(outcome.Limit) ? "no bar" : $"bar {(outcome.IsAtMost ? "≤" : "≥")} {outcome.Limit.ToString("#,0.##", CultureInfo.InvariantCulture)}{(outcome.Kind == BarKind.Ratio ? "×" : "")}";
+        => double.IsInfinity(outcome.Limit) ? "no target" : $"target {(outcome.IsAtMost ? "≤" : "≥")} {outcome.Limit.ToString("#,0.##", CultureInfo.InvariantCulture)}{(outcome.Kind == BarKind.Ratio ? "×" : "")}";
 
     private static string Number(double value) => value.ToString(Math.Abs(value) < 100 ? "0.0" : "#,0", CultureInfo.InvariantCulture);
 }

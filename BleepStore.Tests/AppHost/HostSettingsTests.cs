@@ -11,10 +11,10 @@ public sealed class HostSettingsTests
     private static readonly string[] Free = ["--s3:port=0", "--admin:port=0", "--dashboard:port=0"];
 
     [Theory]
-    [InlineData("--s3:port=many", "s3:port is 'many'; allowed: 0 to 65535.")]
-    [InlineData("--admin:port=65536", "admin:port is '65536'; allowed: 0 to 65535.")]
-    [InlineData("--dashboard:port=-1", "dashboard:port is '-1'; allowed: 0 to 65535.")]
-    [InlineData("--shutdown:seconds=soon", "shutdown:seconds is 'soon'; allowed: 0 to 3600.")]
+    [InlineData("--s3:port=many", "Invalid value 'many' for s3:port. Use a port from 0 to 65535.")]
+    [InlineData("--admin:port=65536", "Invalid value '65536' for admin:port. Use a port from 0 to 65535.")]
+    [InlineData("--dashboard:port=-1", "Invalid value '-1' for dashboard:port. Use a port from 0 to 65535.")]
+    [InlineData("--shutdown:seconds=soon", "Invalid value 'soon' for shutdown:seconds. Use a number from 0 to 3600.")]
     public void A_wrong_value_is_refused_with_what_is_allowed(string argument, string message)
     {
         var refusal = Should.Throw<SettingException>(() => HostSettings.Read([.. Free, argument]));
@@ -32,7 +32,7 @@ public sealed class HostSettingsTests
         taken.Start();
         var port = ((IPEndPoint)taken.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
         var refusal = Should.Throw<SettingException>(() => HostSettings.Read([.. Free, $"--{setting}", port]));
-        refusal.Message.ShouldBe($"Port {port} is taken by another process; choose another with --{setting} N, or 0 for a free one.");
+        refusal.Message.ShouldBe($"Port {port} is already in use. Choose another with --{setting} N, or use 0 to select a free port.");
         refusal.ExitCode.ShouldBe(1);
     }
 
