@@ -273,7 +273,8 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     // Exponential backoff with jitter, capped at 30 seconds.
     private static TimeSpan DelayAfter(int attempt, TimeSpan first)
     {
-        var longest = Math.Min(first.TotalMilliseconds * Math.Pow(2, Math.Min(attempt - 1, 20)), LongestPause.TotalMilliseconds);
+        // A zero delay would never grow, and retries against an unavailable target would spin.
+        var longest = Math.Min(Math.Max(1, first.TotalMilliseconds) * Math.Pow(2, Math.Min(attempt - 1, 20)), LongestPause.TotalMilliseconds);
         return TimeSpan.FromMilliseconds(longest * (0.75 + (0.25 * (System.Security.Cryptography.RandomNumberGenerator.GetInt32(1000) / 1000.0))));
     }
 }

@@ -197,7 +197,7 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 
         var record = Object with { UploadId = UploadId, PartCount = Parts.Length, Segments = [] };
         var stored = transaction.PutCurrent(bucket, record, inlineBody: default, before, VersionSalt, Time);
-        WriteManifest(transaction);
+        WriteManifest(transaction, UploadId, Parts);
         if (uploaded.Count > Parts.Length)
         {
             transaction.AddGarbage(GarbageKind.UnlistedParts, uploadId: UploadId);
@@ -212,13 +212,13 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
         return outcome;
     }
 
-    private void WriteManifest(IMetadataTransaction transaction)
+    internal static void WriteManifest(IMetadataTransaction transaction, string uploadId, ImmutableArray<ManifestPart> listed)
     {
         var offset = 0L;
-        for (var start = 0; start < Parts.Length; start += ManifestChunk.PartsPerChunk)
+        for (var start = 0; start < listed.Length; start += ManifestChunk.PartsPerChunk)
         {
-            var parts = Parts.AsSpan(start, Math.Min(ManifestChunk.PartsPerChunk, Parts.Length - start)).ToImmutableArray();
-            transaction.PutManifestChunk(new ManifestChunk(UploadId, start / ManifestChunk.PartsPerChunk, offset, parts));
+            var parts = listed.AsSpan(start, Math.Min(ManifestChunk.PartsPerChunk, listed.Length - start)).ToImmutableArray();
+            transaction.PutManifestChunk(new ManifestChunk(uploadId, start / ManifestChunk.PartsPerChunk, offset, parts));
             offset += parts.Sum(part => part.Size);
         }
     }

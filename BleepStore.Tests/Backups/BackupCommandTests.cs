@@ -180,7 +180,7 @@ public sealed class BackupCommandTests : IDisposable
         (await RunAsync("restore")).ShouldBe((ExitCodes.Success, ""));
         var (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
-        errors.ShouldContain("A store already exists");
+        errors.ShouldContain("is not empty");
         (await RunAsync("fsck")).ShouldBe((ExitCodes.Success, ""));
         await using (var server = await StartAsync())
         {
@@ -197,7 +197,7 @@ public sealed class BackupCommandTests : IDisposable
         (await Should.ThrowAsync<StartException>(StartAsync)).Message.ShouldContain("is incomplete");
         (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
-        errors.ShouldContain("is incomplete");
+        errors.ShouldContain("interrupted restore");
 
         async Task<(int ExitCode, string Errors)> RunAsync(string command)
         {
@@ -236,6 +236,63 @@ public sealed class BackupCommandTests : IDisposable
         await slot.StopAsync();
         (await first).ExitCode.ShouldBe(ExitCodes.Interrupted);
         await _bed.BackUpAsync(server);
+    }
+
+    [Fact]
+    public async Task Findings_and_restore_results_of_a_running_server_reach_the_command()
+    {
+        await using var server = await _bed.Source.StartAsync();
+        string[] remote = ["--url", server.AdminEndpoint!.ToString()];
+        await CheckBed.PutAsync(server.Client, "lost");
+        await CheckBed.PutAsync(server.Client, "changed\u001b[2J", length: 100);
+        await _bed.BackUpAsync(server);
+        File.Delete(_bed.Source.BlobFiles().Single());
+        await CheckBed.PutAsync(server.Client, "changed\u001b[2J", length: 200);
+
+        var (exitCode, output, _) = await _bed.Source.RunAsync("backup", [_bed.Target + "-second", .. remote]);
+        exitCode.ShouldBe(ExitCodes.DamageFound);
+        output.ShouldContain("blob-missing: photos/lost");
+        (exitCode, output, _) = await _bed.Source.RunAsync("restore", [_bed.Target, "--bucket", CheckBed.Bucket, .. remote]);
+        exitCode.ShouldBe(ExitCodes.Success, output);
+        output.ShouldContain("Restored 1 versions");
+        output.ShouldContain("conflict: changed");
+        output.ShouldNotContain('\u001b');
+        (await _bed.Restored.RunAsync("restore", _bed.Target, "--dry-run")).ExitCode.ShouldBe(ExitCodes.Usage);
+    }
+
+    [Fact]
+    public async Task A_corrupt_inline_body_makes_the_snapshot_incomplete()
+    {
+        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "small", length: 100));
+        _bed.Source.ExecuteSql("UPDATE inline_bodies SET body = zeroblob(length(body))");
+        (await _bed.Source.RunAsync("backup", _bed.Target)).ExitCode.ShouldBe(ExitCodes.DamageFound);
+        (await _bed.Source.RunAsync("backup", "verify", _bed.Target)).Output.ShouldContain("photos/small");
+    }
+
+    [Fact]
+    public async Task An_interrupted_restore_does_not_authorize_deleting_the_original_storage()
+    {
+        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.BackUpAsync(server: null, "--with-root-key");
+        await _bed.RestoreAsync();
+        File.Move(_bed.Restored.Database, _bed.Restored.Database + DiskRestorePlace.UnfinishedSuffix);
+        Directory.Delete(_bed.Restored.Objects, recursive: true);
+        Directory.Move(_bed.Source.Objects, _bed.Restored.Objects);
+        // Storage written by earlier releases has no owner file.
+        File.Delete(Path.Combine(_bed.Restored.Objects, "owner.json"));
+
+        (await _bed.Restored.RunAsync("restore", _bed.Target)).Errors.ShouldContain("is not empty");
+        _bed.Restored.BlobFiles().ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public async Task A_restore_does_not_adopt_a_leftover_WAL()
+    {
+        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.BackUpAsync(server: null);
+        _bed.BringRootKey();
+        await File.WriteAllTextAsync(_bed.Restored.Database + "-wal", "commits of another database", Token);
+        (await _bed.Restored.RunAsync("restore", _bed.Target)).Errors.ShouldContain("-wal");
     }
 
     private async Task<JsonNode> MakeUserAsync(TestServer server)

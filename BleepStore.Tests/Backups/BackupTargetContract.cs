@@ -103,7 +103,7 @@ public sealed class FolderTargetTests : BackupTargetContract
         await Target.WriteAsync("packs/a/1", new byte[6], Token);
         Directory.GetFiles(Path.GetDirectoryName(file)!).ShouldBe([file]);
         File.Move(file, file + ".unfinished");
-        await Target.RemoveUnfinishedAsync(Token);
+        await Target.RemoveUnfinishedAsync(name => name == "packs/a/1", Token);
         Directory.GetFiles(Path.GetDirectoryName(file)!).ShouldBeEmpty();
     }
 
@@ -138,7 +138,7 @@ public sealed class S3TargetTests : BackupTargetContract
     {
         await using var missing = Open("s3://nobodys");
         (await Should.ThrowAsync<BackupTargetException>(async () => await missing.WriteAsync("backup.json", new byte[1], Token))).Message.ShouldContain("NoSuchBucket");
-        Should.Throw<BackupTargetException>(() => Open("s3:///prefix")).Message.ShouldContain("names no bucket");
+        Should.Throw<BackupTargetException>(() => Open("s3:///prefix")).Message.ShouldContain("has no bucket name");
         Should.Throw<BackupTargetException>(() => new S3Target("s3://backups", new S3Access(null, null, null, null, null))).Message.ShouldContain("AWS_ACCESS_KEY_ID");
     }
 

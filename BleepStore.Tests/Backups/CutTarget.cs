@@ -2,7 +2,7 @@ using BleepStore.Api.Maintenance.Backups.Targets;
 
 namespace BleepStore.Tests.Backups;
 
-/// <summary>A target in memory that breaks when it is told to, as a network does or a disk that is full.</summary>
+/// <summary>An in-memory backup target with fault injection.</summary>
 internal sealed class CutTarget : IBackupTarget
 {
     private readonly SortedDictionary<string, byte[]> _files = new(StringComparer.Ordinal);
@@ -10,13 +10,15 @@ internal sealed class CutTarget : IBackupTarget
 
     public string Name => "memory";
 
-    /// <summary>Names and bytes of all files.</summary>
     public IReadOnlyDictionary<string, byte[]> Files => _files;
 
-    /// <summary>Called with the name of each file before it is written.</summary>
+    /// <summary>Called with the file name before each write.</summary>
     public Func<string, Task>? Writing { get; set; }
 
-    /// <summary>Takes that many more writes and deletes, then none.</summary>
+    /// <summary>Called with the file name and offset before each read.</summary>
+    public Func<string, long, Task>? Reading { get; set; }
+
+    /// <summary>Fails every write and delete after the given number.</summary>
     public void CutAfter(int writes) => _writesLeft = writes;
 
     public async ValueTask WriteAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
@@ -29,18 +31,19 @@ internal sealed class CutTarget : IBackupTarget
         }
     }
 
-    public ValueTask<int?> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellationToken)
+    public async ValueTask<int?> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellationToken)
     {
+        await (Reading?.Invoke(name, offset) ?? Task.CompletedTask);
         lock (_files)
         {
             if (!_files.TryGetValue(name, out var content))
             {
-                return ValueTask.FromResult<int?>(null);
+                return null;
             }
 
             var count = (int)Math.Min(buffer.Length, content.Length - offset);
             content.AsMemory((int)offset, count).CopyTo(buffer);
-            return ValueTask.FromResult<int?>(count);
+            return count;
         }
     }
 
@@ -77,7 +80,7 @@ internal sealed class CutTarget : IBackupTarget
     {
         if (_writesLeft-- <= 0)
         {
-            throw new BackupTargetException("The line is cut.");
+            throw new BackupTargetException("Injected failure.");
         }
     }
 }

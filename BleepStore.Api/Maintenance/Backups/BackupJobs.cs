@@ -1,43 +1,34 @@
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Metadata;
-using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>The backups of a running server: one at a time.</summary>
-internal sealed partial class BackupJobs
+/// <summary>Runs a server's backups in the background, one at a time.</summary>
+internal sealed partial class BackupJobs : IAsyncDisposable
 {
     private readonly BackupWork _work;
+    private readonly BackupStatus _status;
     private readonly ILogger<BackupJobs> _logger;
 
-    public BackupJobs(IMetadataStore metadata, IObjectStorage storage, ReaderRegistry readers, RootKey rootKey, TimeProvider time, ILogger<BackupJobs> logger)
+    public BackupJobs(BackupWork work, BackupStatus status, TimeProvider time, ILogger<BackupJobs> logger)
     {
-        (_work, _logger) = (new BackupWork(metadata, storage, readers, rootKey, time), logger);
-        Slot = new CheckSlot("backup", finding => Log.Damage(_logger, finding), NoteEnd, time);
+        (_work, _status, _logger) = (work, status, logger);
+        Slot = new CheckSlot("backup", finding => Log.Damage(_logger, finding), LogEnd, time);
     }
 
-    /// <summary>The running or last backup.</summary>
+    /// <summary>Holds the current or most recent run.</summary>
     public CheckSlot Slot { get; }
 
-    /// <summary>Where it goes; null before the first.</summary>
+    /// <summary>The target of that run.</summary>
     public string? Target { get; private set; }
 
-    /// <summary>The snapshot that it made; null before its end.</summary>
+    /// <summary>The snapshot that the run wrote. Null until it finishes.</summary>
     public string? Snapshot { get; private set; }
 
-    /// <summary>Starts a backup, which disposes the target at its end; false, with the target disposed, when one runs.</summary>
+    /// <summary>Starts a backup, or returns false if one is running. Takes ownership of the target in both cases.</summary>
     public async ValueTask<bool> TryStartAsync(IBackupTarget target, BackupSettings settings)
     {
-        var started = Slot.TryStart(async (run, cancellationToken) =>
-        {
-            await using (target)
-            {
-                (Target, Snapshot) = (target.Name, null);
-                Snapshot = (await _work.RunAsync(target, settings, run, cancellationToken)).Name;
-            }
-        });
+        var started = Slot.TryStart((run, cancellationToken) => RunAsync(target, settings, run, cancellationToken));
         if (started is null)
         {
             await target.DisposeAsync();
@@ -46,7 +37,29 @@ internal sealed partial class BackupJobs
         return started is not null;
     }
 
-    private void NoteEnd(CheckRun run)
+    /// <summary>Cancels a running backup before the store is closed.</summary>
+    public async ValueTask DisposeAsync() => await Slot.StopAsync();
+
+    private async Task RunAsync(IBackupTarget target, BackupSettings settings, CheckRun run, CancellationToken cancellationToken)
+    {
+        (Target, Snapshot) = (target.Name, null);
+        SnapshotManifest? snapshot = null;
+        try
+        {
+            snapshot = await _work.RunAsync(target, settings, run, cancellationToken);
+            Snapshot = snapshot.Name;
+        }
+        finally
+        {
+            await target.DisposeAsync();
+            if (!cancellationToken.IsCancellationRequested && _status.Tracks(target.Name))
+            {
+                _status.RecordRun(snapshot, hasFailed: snapshot is null || run.Tally().Damaged > 0);
+            }
+        }
+    }
+
+    private void LogEnd(CheckRun run)
     {
         var tally = run.Tally();
         if (run.State == CheckState.Failed)
@@ -64,7 +77,7 @@ internal sealed partial class BackupJobs
         [LoggerMessage(1241, LogLevel.Error, "Backup found {Finding}")]
         public static partial void Damage(ILogger logger, Finding finding);
 
-        [LoggerMessage(1242, LogLevel.Information, "Backup to {Target} {State}: {Records} objects and parts, {Blobs} blobs of {Bytes} bytes copied, {Damaged} damaged")]
+        [LoggerMessage(1242, LogLevel.Information, "Backup to {Target} ended ({State}): {Records} objects and parts, {Blobs} blobs ({Bytes} bytes) copied, {Damaged} errors")]
         public static partial void Ended(ILogger logger, string target, CheckState state, long records, long blobs, long bytes, long damaged);
 
         [LoggerMessage(1243, LogLevel.Error, "Backup to {Target} failed: {Reason}")]

@@ -1,17 +1,22 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>What the server backs up by itself.</summary>
+/// <summary>Settings for scheduled backups.</summary>
 internal sealed record BackupOptions
 {
-    /// <summary>A folder, or <c>s3://bucket/prefix</c>; null for none.</summary>
+    /// <summary>A folder or <c>s3://bucket/prefix</c>. Null disables the schedule.</summary>
     public required string? Target { get; init; }
 
-    /// <summary>How long after a snapshot the next one is made; zero for never by itself.</summary>
+    /// <summary>The time between snapshots. Zero disables the schedule.</summary>
     public required TimeSpan Interval { get; init; }
 
-    /// <summary>How many snapshots are kept; 0 for all.</summary>
+    /// <summary>The number of complete snapshots to keep, or 0 to keep all.</summary>
     public required int Keep { get; init; }
 
-    /// <summary>Bytes a second of objects that are read at most; 0 for no bound.</summary>
+    /// <summary>The read rate limit for object data in bytes per second, or 0 for none.</summary>
     public required long Rate { get; init; }
+
+    [MemberNotNullWhen(true, nameof(Target))]
+    public bool IsScheduled => Target is not null && Interval > TimeSpan.Zero;
 }

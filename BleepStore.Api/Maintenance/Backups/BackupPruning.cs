@@ -1,130 +1,175 @@
 using System.Security.Cryptography;
 using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
+/// <summary>The outcome of a prune or dry run. See <see cref="RetentionPlan"/> for the snapshot lists.</summary>
+/// <param name="FreedBytes">An estimate of the space that is freed.</param>
+internal sealed record PruneResult(
+    IReadOnlyList<string> Removed, IReadOnlyList<string> Incomplete, IReadOnlyList<string> Corrupt, int TimelineCount, long FreedBytes);
+
 /// <summary>
-/// Forgets the oldest snapshots, and then removes what no snapshot needs. Never touches what was written after the latest snapshot, nor that snapshot: a
-/// backup that runs at the same time relies on nothing else.
+/// Carries out a <see cref="RetentionPlan"/>: deletes expired snapshots, deletes unused files, and compacts mostly unused packs. It can be
+/// interrupted at any point. Files newer than the latest snapshot are kept so that an interrupted backup can resume.
 /// </summary>
-internal sealed class BackupPruning(BackupRepository repository)
+/// <param name="targetLock">The lock that was acquired before the catalog was loaded, or null for a dry run.</param>
+internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
 {
-    private readonly BackupPack _compacted = new();
-    private readonly List<string> _emptied = [];
+    private readonly BackupRepository _repository = catalog.Repository;
+    private long _freedBytes;
 
-    /// <summary>Keeps the latest snapshots; the answer is how many were forgotten.</summary>
-    /// <param name="keep">How many, at least one.</param>
-    /// <param name="cancellationToken">Ends it; the next one goes on.</param>
-    public async Task<int> RunAsync(int keep, CancellationToken cancellationToken)
+    /// <summary>Prunes a target outside a backup run.</summary>
+    public static async Task<PruneResult> PruneAsync(
+        BackupRepository repository, RetentionPolicy policy, bool isDryRun, TimeProvider time, CancellationToken cancellationToken)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(keep, 1);
-        var snapshots = await repository.ListSnapshotsAsync(cancellationToken);
-        var gone = Math.Max(0, snapshots.Length - keep);
-        if (snapshots.Length == 0)
+        // Do not create a lock file under a mistyped path.
+        if ((await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty)
         {
-            return 0;
+            return new PruneResult([], [], [], TimelineCount: 0, FreedBytes: 0);
         }
 
-        foreach (var name in snapshots[..gone])
+        await using var targetLock = new BackupLock(repository, time);
+        if (!isDryRun)
         {
-            await repository.DeleteSnapshotAsync(name, cancellationToken);
+            await targetLock.AcquireAsync(cancellationToken);
         }
 
-        var (rows, blobs) = (new HashSet<string>(StringComparer.Ordinal), new BlobIdSet());
-        foreach (var name in snapshots[gone..])
-        {
-            rows.UnionWith((await repository.ReadManifestAsync(name, cancellationToken)).Metadata.Select(chunk => chunk.File));
-            blobs.UnionWith(await repository.ReadBlobsAsync(name, cancellationToken));
-        }
-
-        var latest = snapshots[^1];
-        await foreach (var file in repository.Target.ListAsync(BackupRepository.MetadataFolder, cancellationToken))
-        {
-            if (string.CompareOrdinal(BackupRepository.RunOf(file.Name), latest) <= 0 && !rows.Contains(file.Name))
-            {
-                await repository.Target.DeleteAsync(file.Name, cancellationToken);
-            }
-        }
-
-        await PrunePacksAsync(latest, blobs, cancellationToken);
-        return gone;
+        using var catalog = new PackCatalog(repository);
+        await catalog.LoadAsync(cancellationToken);
+        return await new BackupPruning(catalog, isDryRun ? null : targetLock).RunAsync(policy, cancellationToken);
     }
 
-    private async Task PrunePacksAsync(string latest, BlobIdSet blobs, CancellationToken cancellationToken)
+    public async Task<PruneResult> RunAsync(RetentionPolicy policy, CancellationToken cancellationToken)
     {
-        var seen = new BlobIdSet();
-        var packs = new List<BackupFile>();
-        await foreach (var pack in repository.ListPacksAsync(after: null, cancellationToken))
+        var names = await _repository.ListSnapshotsAsync(cancellationToken);
+        using var plan = new RetentionPlan(catalog);
+        await plan.BuildAsync(names, policy, cancellationToken);
+        if (targetLock is not null)
         {
-            if (string.CompareOrdinal(BackupRepository.RunOf(pack.Name), latest) <= 0)
+            await catalog.MarkCorruptPacksAsync(cancellationToken);
+        }
+
+        var removed = plan.Removed.ToHashSet();
+        await DeleteAllAsync(BackupLayout.Snapshots, file => removed.Contains(BackupLayout.RunOf(file)), cancellationToken);
+        if (plan.KnowsAllReferences && names is [.., var latest])
+        {
+            await DeleteAllAsync(BackupLayout.Metadata, file => !BackupLayout.IsNewerThan(file, latest) && !plan.NeededChunks.Contains(file), cancellationToken);
+            await PrunePacksAsync(plan, latest, cancellationToken);
+        }
+
+        return new PruneResult(plan.Removed, plan.Incomplete, plan.Corrupt, plan.TimelineCount, _freedBytes);
+    }
+
+    private async Task PrunePacksAsync(RetentionPlan plan, string latest, CancellationToken cancellationToken)
+    {
+        var sparse = new List<CatalogPack>();
+        foreach (var pack in catalog.Packs.Where(pack => !BackupLayout.IsNewerThan(pack.File.Name, latest)))
+        {
+            // A corrupt pack may hold what is left of an incomplete snapshot's data.
+            if ((!pack.HasIndex || pack.IsIntact == false) && plan.Incomplete.Count > 0)
             {
-                packs.Add(pack);
+                continue;
+            }
+
+            var needed = ListNeeded(plan, pack);
+            if (needed.Count == 0)
+            {
+                await DeletePackAsync(pack, cancellationToken);
+            }
+            else if (needed.Sum(entry => (long)entry.Length) < pack.File.Length / 2)
+            {
+                sparse.Add(pack);
             }
         }
 
+        // Compaction needs free space, so it runs after the deletions.
+        if (sparse.Count > 0)
+        {
+            await CompactAsync(plan, sparse, cancellationToken);
+        }
+    }
+
+    private async Task CompactAsync(RetentionPlan plan, List<CatalogPack> packs, CancellationToken cancellationToken)
+    {
+        var (merged, sources, buffer) = (new BackupPack(), new List<CatalogPack>(), new byte[BackupPack.MaxSize]);
         foreach (var pack in packs)
         {
-            // One that is damaged is left for whoever wants to look at it.
-            if (await repository.ReadIndexAsync(pack, cancellationToken) is { } entries)
+            var needed = ListNeeded(plan, pack);
+            await catalog.VerifyAsync(pack, buffer, cancellationToken);
+            if (ListNeeded(plan, pack).Count < needed.Count)
             {
-                var needed = entries.Where(entry => blobs.Contains(entry.Blob) && (!IsWhole(entry) || seen.Add(entry.Blob))).ToArray();
-                if (needed.Length == 0)
-                {
-                    await repository.Target.DeleteAsync(pack.Name, cancellationToken);
-                }
-                else if (needed.Sum(entry => (long)entry.Length) < pack.Length / 2)
-                {
-                    await MoveAsync(pack, needed, latest, cancellationToken);
-                }
-            }
-        }
-
-        await WriteCompactedAsync(latest, cancellationToken);
-    }
-
-    /// <summary>Collects what is needed of a pack that is mostly waste, to be written with that of others.</summary>
-    private async Task MoveAsync(BackupFile pack, BackupPackEntry[] needed, string latest, CancellationToken cancellationToken)
-    {
-        if (!_compacted.Fits(needed.Sum(entry => entry.Length)) || _compacted.Entries.Count + needed.Length > 4096)
-        {
-            await WriteCompactedAsync(latest, cancellationToken);
-        }
-
-        var before = _compacted.Entries.Count;
-        foreach (var entry in needed)
-        {
-            var room = _compacted.Room(entry.Length);
-            if (await repository.Target.ReadAsync(pack.Name, entry.Position, room, cancellationToken) != entry.Length || !BackupPack.IsSound(entry, room.Span))
-            {
-                // It stays as it is; what was collected of it is there twice until the next time.
-                return;
+                continue;
             }
 
-            _compacted.Add(entry.Blob, entry.Offset, entry.Length);
+            if (!merged.Fits(needed.Count, needed.Sum(entry => entry.Length)))
+            {
+                await ReplaceAsync(sources, merged, cancellationToken);
+            }
+
+            foreach (var entry in needed)
+            {
+                buffer.AsMemory(entry.Position, entry.Length).CopyTo(merged.GetMemory(entry.Length));
+                merged.Add(entry.Key, entry.Offset, entry.Length);
+            }
+
+            sources.Add(pack);
         }
 
-        if (_compacted.Entries.Count > before)
-        {
-            _emptied.Add(pack.Name);
-        }
+        await ReplaceAsync(sources, merged, cancellationToken);
     }
 
-    private async Task WriteCompactedAsync(string latest, CancellationToken cancellationToken)
+    private async Task ReplaceAsync(List<CatalogPack> sources, BackupPack merged, CancellationToken cancellationToken)
     {
-        if (_compacted.Entries.Count > 0)
+        if (sources.Count == 0)
         {
-            await repository.Target.WriteAsync($"{BackupRepository.PackFolder}/{latest}/{RandomNumberGenerator.GetHexString(32, lowercase: true)}", _compacted.Finish(), cancellationToken);
-            _compacted.Clear();
+            return;
         }
 
-        foreach (var name in _emptied)
+        var content = merged.Finish();
+        _freedBytes -= content.Length;
+        if (targetLock is not null)
         {
-            await repository.Target.DeleteAsync(name, cancellationToken);
+            var name = $"{BackupLayout.Packs}/{BackupLayout.RunOf(sources[^1].File.Name)}/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";
+            await _repository.Target.WriteAsync(name, content, cancellationToken);
         }
 
-        _emptied.Clear();
+        foreach (var source in sources)
+        {
+            await DeletePackAsync(source, cancellationToken);
+        }
+
+        sources.Clear();
+        merged.Clear();
     }
 
-    private static bool IsWhole(in BackupPackEntry entry) => entry is { Offset: 0, Length: < BackupPack.DataSize };
+    // Duplicates are all kept: the copy that would remain has not been verified.
+    private List<BackupPackEntry> ListNeeded(RetentionPlan plan, CatalogPack pack)
+        => catalog.ListEntries(pack).FindAll(entry => plan.NeededBlobs.Find(entry.Key).Count > 0);
+
+    private async Task DeleteAllAsync(string folder, Func<string, bool> isUnused, CancellationToken cancellationToken)
+    {
+        await foreach (var file in _repository.ListAsync(folder, cancellationToken).Where(file => isUnused(file.Name)))
+        {
+            await DeleteAsync(file, cancellationToken);
+        }
+    }
+
+    private async Task DeletePackAsync(CatalogPack pack, CancellationToken cancellationToken)
+    {
+        await DeleteAsync(pack.File, cancellationToken);
+        if (pack.IsIntact == false)
+        {
+            await DeleteAsync(new BackupFile(pack.File.Name + BackupLayout.CorruptSuffix, 0), cancellationToken);
+        }
+    }
+
+    private async Task DeleteAsync(BackupFile file, CancellationToken cancellationToken)
+    {
+        _freedBytes += file.Length;
+        if (targetLock is not null)
+        {
+            await targetLock.EnsureHeldAsync(cancellationToken);
+            await _repository.Target.DeleteAsync(file.Name, cancellationToken);
+        }
+    }
 }

@@ -7,134 +7,116 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Metadata.Snapshots;
-using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>
-/// The files of a backup, by what they are. A file is never changed, and each carries the name of the run that wrote it; a run's snapshot is written
-/// last. So what is named after the latest snapshot is of a run that was interrupted, or of one that is under way.
-/// </summary>
-/// <remarks>
-/// <code>
-/// backup.json                whose backups these are
-/// snapshots/{run}.json       a snapshot, see <see cref="SnapshotManifest"/>
-/// snapshots/{run}.blobs      the blobs that it names and that are here, see <see cref="BlobIdSet"/>
-/// metadata/{run}/{number}    rows, see <see cref="MetadataChunk"/>
-/// packs/{run}/{number}       blobs, see <see cref="BackupPack"/>
-/// </code>
-/// </remarks>
+/// <summary>Reads and writes the files of <see cref="BackupLayout"/>, and verifies everything it reads.</summary>
 internal sealed class BackupRepository(IBackupTarget target)
 {
-    private const string IdentityFile = "backup.json";
-    private const string SnapshotFolder = "snapshots";
-    private const string ManifestSuffix = ".json";
-    private const string BlobsSuffix = ".blobs";
-    private const string NameFormat = "yyyy-MM-dd't'HH-mm-ss-fff'z'";
-
-    public const string MetadataFolder = "metadata";
-    public const string PackFolder = "packs";
+    private const int MaxDocumentBytes = 256 << 20;
+    private const int IndexReadAheadBytes = 4096;
 
     public IBackupTarget Target => target;
 
-    /// <summary>The name of a run that begins now: later than any before, whatever the clock says.</summary>
-    public static string NewRun(DateTimeOffset now, string? latest)
+    /// <summary>Lists the backup files in a folder, skipping all other files.</summary>
+    public IAsyncEnumerable<BackupFile> ListAsync(string folder, CancellationToken cancellationToken)
+        => target.ListAsync(folder, cancellationToken).Where(file => BackupLayout.IsBackupFile(file.Name));
+
+    /// <summary>Assigns an unused target to a store. A lost or corrupt identity file is rebuilt from the manifests.</summary>
+    /// <exception cref="BackupTargetException">The target belongs to another store or program.</exception>
+    public async Task ClaimAsync(string storeId, CancellationToken cancellationToken)
     {
-        var time = new DateTimeOffset(now.UtcTicks - (now.UtcTicks % TimeSpan.TicksPerMillisecond), TimeSpan.Zero);
-        if (latest is not null && TimeOf(latest) is { } before && before >= time)
+        var bytes = await ReadAllAsync(BackupLayout.IdentityFile, cancellationToken);
+        var identity = bytes is null ? null : TryParse(bytes, BackupJson.Default.BackupIdentity);
+        var owner = identity?.StoreId ?? (await ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken))?.StoreId;
+        if (owner is null && bytes is not null)
         {
-            time = before.AddMilliseconds(1);
+            throw new BackupTargetException($"{target.Name} contains a {BackupLayout.IdentityFile} that BleepStore did not write. Use another folder or prefix.");
         }
 
-        return time.ToString(NameFormat, CultureInfo.InvariantCulture);
+        if (owner is not null && owner != storeId)
+        {
+            throw new BackupTargetException($"{target.Name} contains backups of store {owner}, but this is store {storeId}. Use another folder or prefix.");
+        }
+
+        if (identity is null)
+        {
+            var json = JsonSerializer.SerializeToUtf8Bytes(new BackupIdentity(SnapshotManifest.CurrentFormat, storeId), BackupJson.Default.BackupIdentity);
+            await target.WriteAsync(BackupLayout.IdentityFile, json, cancellationToken);
+        }
     }
 
-    /// <summary>The time that the name of a run says; null when it is none.</summary>
-    public static DateTimeOffset? TimeOf(string run)
-        => DateTimeOffset.TryParseExact(run, NameFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null;
-
-    /// <summary>The run that wrote a file of metadata or blobs.</summary>
-    public static string RunOf(string file) => file.Split('/') is [_, var run, _] ? run : "";
-
-    /// <summary>The store that a target has backups of; null for none yet.</summary>
-    public async ValueTask<string?> FindStoreAsync(CancellationToken cancellationToken)
-        => await ReadAllAsync(IdentityFile, cancellationToken) is { } bytes ? Parse(bytes, BackupJson.Default.BackupIdentity, IdentityFile).StoreId : null;
-
-    public ValueTask WriteIdentityAsync(string storeId, CancellationToken cancellationToken)
-        => target.WriteAsync(
-            IdentityFile,
-            JsonSerializer.SerializeToUtf8Bytes(new BackupIdentity(SnapshotManifest.CurrentFormat, storeId), BackupJson.Default.BackupIdentity),
-            cancellationToken);
-
-    /// <summary>Names of all snapshots, the oldest first.</summary>
+    /// <summary>Lists snapshot names, oldest first.</summary>
     public async ValueTask<ImmutableArray<string>> ListSnapshotsAsync(CancellationToken cancellationToken)
     {
-        var names = ImmutableArray.CreateBuilder<string>();
-        await foreach (var file in target.ListAsync(SnapshotFolder, cancellationToken))
+        var files = await ListAsync(BackupLayout.Snapshots, cancellationToken).ToListAsync(cancellationToken);
+        return [.. files.Where(file => file.Name.EndsWith(".json", StringComparison.Ordinal)).Select(file => BackupLayout.RunOf(file.Name)).Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>Returns the name of the latest snapshot that matches a selector.</summary>
+    /// <param name="selector">A name, a name prefix, or a time that the snapshot must not be later than. Null matches any snapshot.</param>
+    /// <exception cref="BackupTargetException">No snapshot matches.</exception>
+    public async Task<string> SelectSnapshotAsync(string? selector, CancellationToken cancellationToken)
+    {
+        var names = await ListSnapshotsAsync(cancellationToken);
+        if (names.IsEmpty)
         {
-            if (file.Name.EndsWith(ManifestSuffix, StringComparison.Ordinal))
+            throw new BackupTargetException($"There is no snapshot in {target.Name}.");
+        }
+
+        var isTime = DateTimeOffset.TryParse(selector, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
+        return names.LastOrDefault(name => name.StartsWith(selector ?? "", StringComparison.OrdinalIgnoreCase))
+            ?? names.LastOrDefault(name => isTime && BackupLayout.TimeOf(name) <= time)
+            ?? throw new BackupTargetException($"There is no snapshot {selector} in {target.Name}. Snapshots range from {names[0]} to {names[^1]}.");
+    }
+
+    /// <summary>Reads the intact manifests, newest first.</summary>
+    public async IAsyncEnumerable<SnapshotManifest> ReadManifestsAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        foreach (var name in (await ListSnapshotsAsync(cancellationToken)).Reverse())
+        {
+            if (await FindManifestAsync(name, cancellationToken) is { } manifest)
             {
-                names.Add(file.Name[(SnapshotFolder.Length + 1)..^ManifestSuffix.Length]);
+                yield return manifest;
             }
         }
-
-        names.Sort(StringComparer.Ordinal);
-        return names.ToImmutable();
     }
 
-    /// <summary>What a snapshot says of itself.</summary>
-    /// <exception cref="BackupTargetException">There is no such snapshot, or a newer release wrote it.</exception>
+    /// <summary>Reads a manifest that a restore depends on.</summary>
+    /// <exception cref="BackupCorruptException">The manifest is missing or corrupt.</exception>
     public async ValueTask<SnapshotManifest> ReadManifestAsync(string name, CancellationToken cancellationToken)
-    {
-        var file = ManifestOf(name);
-        var bytes = await ReadAllAsync(file, cancellationToken) ?? throw new BackupTargetException($"There is no snapshot {name} in {target.Name}.");
-        var manifest = Parse(bytes, BackupJson.Default.SnapshotManifest, file);
-        return manifest.Format <= SnapshotManifest.CurrentFormat
-            ? manifest
-            : throw new BackupTargetException($"{file} in {target.Name} was written by release {manifest.Release}, which is newer than this one.");
-    }
+        => await FindManifestAsync(name, cancellationToken) ?? throw new BackupCorruptException(BackupLayout.ManifestOf(name));
 
-    /// <summary>The files of a snapshot's rows that are there: a damaged one may have been removed, so that its rows are written again.</summary>
-    public async ValueTask<List<MetadataChunk>> ListRowsAsync(string name, CancellationToken cancellationToken)
+    /// <summary>Reads a manifest. Returns null if it is missing or corrupt.</summary>
+    /// <exception cref="BackupTargetException">The target cannot be read, or a newer release wrote the manifest.</exception>
+    public async ValueTask<SnapshotManifest?> FindManifestAsync(string name, CancellationToken cancellationToken)
     {
-        var present = new HashSet<string>(StringComparer.Ordinal);
-        await foreach (var file in target.ListAsync(MetadataFolder, cancellationToken))
+        var file = BackupLayout.ManifestOf(name);
+        if (await ReadAllAsync(file, cancellationToken) is not { } bytes)
         {
-            present.Add(file.Name);
+            return null;
         }
 
-        return [.. (await ReadManifestAsync(name, cancellationToken)).Metadata.Where(chunk => present.Contains(chunk.File))];
+        // The identity fields are the part of a manifest that every format has.
+        if (TryParse(bytes, BackupJson.Default.BackupIdentity) is { Format: > SnapshotManifest.CurrentFormat } header)
+        {
+            throw new BackupTargetException($"{file} in {target.Name} has format {header.Format}, which is newer than this release supports. Upgrade BleepStore.");
+        }
+
+        return TryParse(bytes, BackupJson.Default.SnapshotManifest) is { Metadata.IsDefaultOrEmpty: false } manifest
+            && manifest.Metadata.All(chunk => chunk is { Length: > 0 and <= MaxDocumentBytes } && BackupLayout.IsBackupFile(chunk.File))
+            && (manifest is { Format: 1, Checksum: null } || manifest.Checksum == manifest.ComputeChecksum())
+                ? manifest with { Name = name }
+                : null;
     }
 
-    /// <summary>The blobs that a snapshot names and that are in the backup.</summary>
-    public async ValueTask<BlobIdSet> ReadBlobsAsync(string name, CancellationToken cancellationToken)
-    {
-        var file = SnapshotFolder + "/" + name + BlobsSuffix;
-        try
-        {
-            return BlobIdSet.Parse(await ReadAllAsync(file, cancellationToken) ?? throw new BackupTargetException($"{file} is missing in {target.Name}."));
-        }
-        catch (InvalidDataException e)
-        {
-            throw new BackupTargetException($"{file} in {target.Name} is damaged: {e.Message}", e);
-        }
-    }
-
-    public ValueTask WriteBlobsAsync(string name, BlobIdSet blobs, CancellationToken cancellationToken)
-        => target.WriteAsync(SnapshotFolder + "/" + name + BlobsSuffix, blobs.ToBytes(), cancellationToken);
-
-    /// <summary>Makes a snapshot one that can be restored. Everything it needs is durable by now.</summary>
+    /// <summary>Commits a snapshot. All files it needs must already be durable.</summary>
     public ValueTask WriteManifestAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
-        => target.WriteAsync(ManifestOf(manifest.Name), JsonSerializer.SerializeToUtf8Bytes(manifest, BackupJson.Default.SnapshotManifest), cancellationToken);
+        => target.WriteAsync(
+            BackupLayout.ManifestOf(manifest.Name),
+            JsonSerializer.SerializeToUtf8Bytes(manifest with { Checksum = manifest.ComputeChecksum() }, BackupJson.Default.SnapshotManifest),
+            cancellationToken);
 
-    /// <summary>Forgets a snapshot; its manifest goes first.</summary>
-    public async ValueTask DeleteSnapshotAsync(string name, CancellationToken cancellationToken)
-    {
-        await target.DeleteAsync(ManifestOf(name), cancellationToken);
-        await target.DeleteAsync(SnapshotFolder + "/" + name + BlobsSuffix, cancellationToken);
-    }
-
-    /// <summary>Writes rows as a file.</summary>
     public async ValueTask WriteChunkAsync(string file, ReadOnlyMemory<byte> rows, CancellationToken cancellationToken)
     {
         using var bytes = new MemoryStream(rows.Length / 2);
@@ -146,85 +128,102 @@ internal sealed class BackupRepository(IBackupTarget target)
         await target.WriteAsync(file, bytes.GetBuffer().AsMemory(0, (int)bytes.Length), cancellationToken);
     }
 
-    /// <summary>Reads rows back, verified.</summary>
-    /// <exception cref="BackupTargetException">The file is missing or damaged.</exception>
-    public async ValueTask<List<SnapshotRow>> ReadChunkAsync(MetadataChunk chunk, CancellationToken cancellationToken)
+    /// <summary>Reads the rows of a chunk. Returns null if the file is missing or corrupt.</summary>
+    public async ValueTask<List<SnapshotRow>?> FindChunkAsync(MetadataChunk chunk, CancellationToken cancellationToken)
     {
-        var packed = await ReadAllAsync(chunk.File, cancellationToken) ?? throw new BackupTargetException($"{chunk.File} is missing in {target.Name}.");
+        if (await ReadAllAsync(chunk.File, cancellationToken, chunk.Length) is not { } packed)
+        {
+            return null;
+        }
+
         var rows = new byte[chunk.Length];
         try
         {
             await using var compressed = new ZLibStream(new MemoryStream(packed), CompressionMode.Decompress);
             await compressed.ReadExactlyAsync(rows, cancellationToken);
         }
-        catch (Exception e) when (e is InvalidDataException or EndOfStreamException)
-        {
-            throw new BackupTargetException($"{chunk.File} in {target.Name} is damaged: {e.Message}", e);
-        }
-
-        return Convert.ToHexStringLower(SHA256.HashData(rows)) == chunk.Hash
-            ? RowStream.Read(rows)
-            : throw new BackupTargetException($"{chunk.File} in {target.Name} is damaged: its rows fail their checksum.");
-    }
-
-    /// <summary>The packs of runs after one; null for all.</summary>
-    public async IAsyncEnumerable<BackupFile> ListPacksAsync(string? after, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        await foreach (var file in target.ListAsync(PackFolder, cancellationToken))
-        {
-            if (after is null || string.CompareOrdinal(RunOf(file.Name), after) > 0)
-            {
-                yield return file;
-            }
-        }
-    }
-
-    /// <summary>What a pack holds; null when its index is damaged.</summary>
-    public async ValueTask<BackupPackEntry[]?> ReadIndexAsync(BackupFile pack, CancellationToken cancellationToken)
-    {
-        var trailer = new byte[BackupPack.TrailerLength];
-        if (pack.Length < trailer.Length
-            || await target.ReadAsync(pack.Name, pack.Length - trailer.Length, trailer, cancellationToken) != trailer.Length
-            || BackupPack.IndexLength(trailer) is not { } length || length > pack.Length)
+        catch (Exception e) when (e is InvalidDataException or IOException)
         {
             return null;
         }
 
-        var index = new byte[length];
-        return await target.ReadAsync(pack.Name, pack.Length - length, index, cancellationToken) == length ? BackupPack.ReadIndex(index) : null;
+        return Convert.ToHexStringLower(SHA256.HashData(rows)) == chunk.Hash ? RowStream.Read(rows) : null;
     }
 
-    private static string ManifestOf(string name) => $"{SnapshotFolder}/{name}{ManifestSuffix}";
-
-    private async ValueTask<byte[]?> ReadAllAsync(string file, CancellationToken cancellationToken)
+    /// <summary>Streams the rows of the given chunks.</summary>
+    /// <exception cref="BackupCorruptException">A chunk is missing or corrupt.</exception>
+    public async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(IEnumerable<MetadataChunk> chunks, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var bytes = new byte[64 * 1024];
-        for (var length = 0; ;)
+        foreach (var chunk in chunks)
         {
-            if (await target.ReadAsync(file, length, bytes.AsMemory(length), cancellationToken) is not { } read)
+            foreach (var row in await FindChunkAsync(chunk, cancellationToken) ?? throw new BackupCorruptException(chunk.File))
             {
-                return null;
+                yield return row;
             }
+        }
+    }
 
+    /// <summary>Reads a pack's index. Returns null if the pack is truncated or its index is corrupt.</summary>
+    public async ValueTask<BackupPackEntry[]?> FindIndexAsync(BackupFile pack, CancellationToken cancellationToken)
+    {
+        if (pack.Length is < BackupPack.TrailerSize or > BackupPack.MaxSize)
+        {
+            return null;
+        }
+
+        var tail = new byte[Math.Min(pack.Length, IndexReadAheadBytes)];
+        await ReadPackAsync(pack.Name, pack.Length - tail.Length, tail, cancellationToken);
+        if (BackupPack.IndexLength(tail.AsSpan(^BackupPack.TrailerSize..)) is not { } length || length > pack.Length)
+        {
+            return null;
+        }
+
+        if (length > tail.Length)
+        {
+            tail = new byte[length];
+            await ReadPackAsync(pack.Name, pack.Length - length, tail, cancellationToken);
+        }
+
+        return BackupPack.ReadIndex(tail.AsSpan(^length..)) is { } entries && entries.Sum(entry => (long)entry.Length) + length == pack.Length ? entries : null;
+    }
+
+    /// <summary>Fills a buffer from a listed pack.</summary>
+    /// <exception cref="BackupTargetException">The pack changed after it was listed. This is not evidence of corruption.</exception>
+    public async ValueTask ReadPackAsync(string pack, long offset, Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        if (await target.ReadAsync(pack, offset, buffer, cancellationToken) != buffer.Length)
+        {
+            throw new BackupTargetException($"{pack} in {target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again.");
+        }
+    }
+
+    private async ValueTask<byte[]?> ReadAllAsync(string file, CancellationToken cancellationToken, int expectedBytes = 64 * 1024)
+    {
+        var bytes = new byte[expectedBytes];
+        for (var length = 0; await target.ReadAsync(file, length, bytes.AsMemory(length), cancellationToken) is { } read;)
+        {
             length += read;
-            if (length < bytes.Length)
+            if (length < bytes.Length || length >= MaxDocumentBytes)
             {
                 return bytes[..length];
             }
 
-            Array.Resize(ref bytes, 4 * bytes.Length);
+            Array.Resize(ref bytes, Math.Min(4 * bytes.Length, MaxDocumentBytes));
         }
+
+        return null;
     }
 
-    private T Parse<T>(byte[] bytes, JsonTypeInfo<T> type, string file)
+    private static T? TryParse<T>(byte[] bytes, JsonTypeInfo<T> type)
+        where T : class
     {
         try
         {
-            return JsonSerializer.Deserialize(bytes, type) ?? throw new JsonException("it is null");
+            return JsonSerializer.Deserialize(bytes, type);
         }
-        catch (JsonException e)
+        catch (JsonException)
         {
-            throw new BackupTargetException($"{file} in {target.Name} is damaged: {e.Message}", e);
+            return null;
         }
     }
 }

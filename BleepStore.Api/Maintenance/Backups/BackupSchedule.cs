@@ -4,66 +4,75 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Starts a backup to <c>backup.target</c> every <c>backup.interval</c>, counted from the latest snapshot there, so that a restart neither repeats nor
-/// delays one; and stops the running one before the store is closed.
+/// Starts a backup every <c>backup.interval</c> on the maintenance leader. The interval counts from this store's latest snapshot in the target,
+/// so a restart neither repeats nor delays a backup.
 /// </summary>
 internal sealed partial class BackupSchedule(
-    BackupJobs jobs, BackupOptions options, Func<S3Access> access, ServerPresence presence, TimeProvider time, ILogger<BackupSchedule> logger) : BackgroundService
+    BackupJobs jobs,
+    BackupWork work,
+    BackupStatus status,
+    BackupOptions options,
+    Func<IBackupTarget> openTarget,
+    ServerPresence presence,
+    TimeProvider time,
+    ILogger<BackupSchedule> logger) : BackgroundService
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(10);
 
-    public override async Task StopAsync(CancellationToken cancellationToken)
-    {
-        await base.StopAsync(cancellationToken);
-        await jobs.Slot.StopAsync();
-    }
+    // Also the longest sleep, which bounds how long a lost target, a clock change or a leadership change goes unnoticed.
+    private readonly TimeSpan _retryDelay = Min(options.Interval, TimeSpan.FromMinutes(5));
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        if (options.Target is not { } target || options.Interval == TimeSpan.Zero)
+        while (options.IsScheduled && !stoppingToken.IsCancellationRequested)
         {
-            return;
-        }
-
-        while (!stoppingToken.IsCancellationRequested)
-        {
-            var wait = RetryAfter;
+            var wait = _retryDelay;
             try
             {
-                wait = presence.IsLeader ? await FindWaitAsync(target, stoppingToken) : RetryAfter;
-                if (wait <= TimeSpan.Zero)
-                {
-                    // One that fails is begun again after a while, and goes on where it was.
-                    wait = RetryAfter < options.Interval ? RetryAfter : options.Interval;
-                    await jobs.TryStartAsync(Open(target), new BackupSettings(options.Keep == 0 ? null : options.Keep, BytesPerSecond: options.Rate));
-                    await jobs.Slot.Ended.WaitAsync(stoppingToken);
-                }
+                var isLeader = presence.IsLeader;
+                status.SetLeader(isLeader);
+                wait = isLeader ? await RunIfDueAsync(stoppingToken) : LeaderPollInterval;
             }
-            catch (BackupTargetException e)
-            {
-                Log.NotStarted(logger, e.Message);
-            }
-            catch (OperationCanceledException)
+            catch (Exception) when (stoppingToken.IsCancellationRequested)
             {
                 return;
+            }
+            catch (Exception e)
+            {
+                status.RecordTargetDown();
+                Log.NotStarted(logger, e.Message);
             }
 
             await time.DelayAsync(wait, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task<TimeSpan> FindWaitAsync(string name, CancellationToken cancellationToken)
+    /// <summary>Returns how long to wait before checking again.</summary>
+    private async Task<TimeSpan> RunIfDueAsync(CancellationToken cancellationToken)
     {
-        await using var target = Open(name);
-        var latest = (await new BackupRepository(target).ListSnapshotsAsync(cancellationToken)).LastOrDefault();
-        return latest is not null && BackupRepository.TimeOf(latest) is { } at ? at + options.Interval - time.GetUtcNow() : TimeSpan.Zero;
+        await using var target = openTarget();
+        if (await work.FindLatestAsync(target, cancellationToken) is { } latest)
+        {
+            status.RecordExisting(latest);
+
+            // A snapshot from the future means that the clock was wrong, and must not postpone backups.
+            var age = time.GetUtcNow() - latest.TakenAt;
+            if (age.Duration() < options.Interval)
+            {
+                return Min(options.Interval - age, _retryDelay);
+            }
+        }
+
+        await jobs.TryStartAsync(openTarget(), new BackupSettings(options.Keep == 0 ? null : options.Keep, BytesPerSecond: options.Rate));
+        await jobs.Slot.Ended.WaitAsync(cancellationToken);
+        return _retryDelay;
     }
 
-    private IBackupTarget Open(string name) => BackupTargets.Open(name, access);
+    private static TimeSpan Min(TimeSpan x, TimeSpan y) => x < y ? x : y;
 
     private static partial class Log
     {
-        [LoggerMessage(1244, LogLevel.Error, "The scheduled backup cannot begin: {Reason}")]
+        [LoggerMessage(1244, LogLevel.Error, "Scheduled backup cannot start: {Reason}")]
         public static partial void NotStarted(ILogger logger, string reason);
     }
 }

@@ -4,65 +4,120 @@ using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Shared;
 using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>What a backup is asked for.</summary>
-/// <param name="Keep">How many snapshots to keep, this one among them; null for all.</param>
-/// <param name="WithRootKey">True to put the root key into the snapshot.</param>
-/// <param name="BytesPerSecond">Bound on what is read of blobs; 0 for none.</param>
+/// <summary>Options for one backup run.</summary>
+/// <param name="Keep">The number of complete snapshots to keep, including the new one, or null to keep all.</param>
+/// <param name="WithRootKey">True to include the root key in the snapshot.</param>
+/// <param name="BytesPerSecond">The read rate limit for object data, or 0 for none.</param>
 internal sealed record BackupSettings(int? Keep = null, bool WithRootKey = false, long BytesPerSecond = 0);
 
 /// <summary>
-/// Backs a store up while it is in use: the metadata of one instant, then the blobs that it names and the backup lacks, then the snapshot's manifest.
-/// Killed anywhere, it leaves the snapshots before as they are, and the next run goes on with the blobs where this one was.
+/// Backs up a live store: first a point-in-time view of the metadata, then the blobs that the target lacks, then the manifest. An interrupted run
+/// leaves earlier snapshots intact, and the next run reuses the packs it wrote.
 /// </summary>
 internal sealed class BackupWork(IMetadataStore metadata, IObjectStorage storage, ReaderRegistry readers, RootKey? rootKey, TimeProvider time)
 {
-    /// <summary>Runs to the end; the answer is the snapshot that was made.</summary>
-    /// <exception cref="BackupTargetException">The target cannot be used, in one sentence.</exception>
+    /// <summary>Where the store keeps its metadata and object data. See <see cref="SnapshotSource"/>.</summary>
+    public string Location { get; init; } = "";
+
+    /// <summary>Finds this store's latest snapshot in a target.</summary>
+    public async Task<SnapshotManifest?> FindLatestAsync(IBackupTarget target, CancellationToken cancellationToken)
+        => await Timelines.FindParentAsync(new BackupRepository(target), metadata, await GetLocationAsync(cancellationToken), cancellationToken);
+
+    /// <summary>Writes a snapshot and applies the retention setting.</summary>
+    /// <exception cref="BackupTargetException">The target cannot be used.</exception>
     public async Task<SnapshotManifest> RunAsync(IBackupTarget target, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
     {
-        progress.Begin("looking at the target");
+        progress.Begin("checking the target");
         var repository = new BackupRepository(target);
-        await RefuseItselfAsync(target, cancellationToken);
-        await RequireOwnAsync(repository, cancellationToken);
-        await target.RemoveUnfinishedAsync(cancellationToken);
+        await RejectOwnBucketAsync(target, cancellationToken);
+        await using var targetLock = new BackupLock(repository, time);
+        await targetLock.AcquireAsync(cancellationToken);
+        await repository.ClaimAsync(metadata.StoreId, cancellationToken);
+        await target.RemoveUnfinishedAsync(
+            file => BackupLayout.IsBackupFile(file) && !file.StartsWith(BackupLayout.Locks, StringComparison.Ordinal), cancellationToken);
         var latest = (await repository.ListSnapshotsAsync(cancellationToken)).LastOrDefault();
-        var known = latest is null ? [] : await repository.ListRowsAsync(latest, cancellationToken);
-        var present = latest is null ? new BlobIdSet() : await repository.ReadBlobsAsync(latest, cancellationToken);
-        var pieces = await AdoptAsync(repository, latest, present, cancellationToken);
-        var run = BackupRepository.NewRun(time.GetUtcNow(), latest);
-
-        progress.Begin("metadata");
-        using var reader = readers.Enter(metadata.PublishedSequence);
-        reader.KeepOnly(new HeldContent { Others = static _ => true });
-        var writer = new SnapshotWriter(repository, run, known, present, rootKey);
-        var manifest = await TakeAsync(writer, run, settings, progress, cancellationToken);
-
-        // From here on the collector waits for what is still to be copied, and for nothing else.
-        reader.KeepOnly(new HeldContent { Others = id => writer.Missing.Contains(new BlobId(id)) });
-        progress.Begin("objects", writer.MissingBytes);
-        using var copier = new BlobCopier(repository, run, storage, writer, pieces, new Pace(settings.BytesPerSecond, time));
-        await copier.CopyAsync(progress, cancellationToken);
-
-        progress.Begin("finishing");
-        foreach (var blob in copier.Damaged)
+        if (latest is not null && await repository.FindManifestAsync(latest, cancellationToken) is null)
         {
-            writer.Named.Remove(blob);
+            progress.Report(SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(latest), latest));
         }
 
-        manifest = manifest with { Damaged = copier.Damaged.Count() };
-        await repository.WriteBlobsAsync(run, writer.Named, cancellationToken);
+        using var catalog = new PackCatalog(repository);
+        await catalog.LoadAsync(cancellationToken);
+        var previous = await FindLatestAsync(target, cancellationToken);
+        var parent = new ParentSnapshot(catalog, previous);
+        await parent.LoadAsync(cancellationToken);
+
+        // The name must also sort after interrupted runs, or this run could overwrite packs that it reuses.
+        var run = BackupLayout.NewRun(time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
+        var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
+        var source = new SnapshotSource(timeline, Environment.MachineName, await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
+        var manifest = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken) with { Source = source };
+
+        progress.Begin("finishing");
+        await targetLock.EnsureHeldAsync(cancellationToken);
+        await RequireFilesAsync(catalog, manifest, cancellationToken);
         await repository.WriteManifestAsync(manifest, cancellationToken);
+        await parent.ReportAsync(progress, cancellationToken);
         if (settings.Keep is { } keep)
         {
-            progress.Begin("removing what is needed no more");
-            await new BackupPruning(repository).RunAsync(keep, cancellationToken);
+            progress.Begin("pruning");
+            await PruneAsync(catalog, targetLock, new RetentionPolicy(keep, manifest.Timeline), progress, cancellationToken);
         }
 
         return manifest;
+    }
+
+    // The configuration alone does not distinguish an external database from a copy of it.
+    private async Task<string> GetLocationAsync(CancellationToken cancellationToken)
+        => metadata is SharedMetadataStore shared && await shared.ReadIdentityAsync(cancellationToken) is { } database ? $"{Location}, {database}" : Location;
+
+    private static async Task PruneAsync(PackCatalog catalog, BackupLock targetLock, RetentionPolicy policy, CheckRun progress, CancellationToken cancellationToken)
+    {
+        var unverified = catalog.Packs.Where(pack => pack.IsIntact is null).ToList();
+        await new BackupPruning(catalog, targetLock).RunAsync(policy, cancellationToken);
+        foreach (var pack in unverified.Where(pack => pack.IsIntact == false))
+        {
+            progress.Report(new Finding(FindingKind.BlobDamaged, Place.Nowhere, $"{pack.File.Name} failed its checksum; run bleepstore backup verify --repair"));
+        }
+    }
+
+    // A run can take hours, and the lock does not stop cleanup scripts or lifecycle rules.
+    private static async Task RequireFilesAsync(PackCatalog catalog, SnapshotManifest manifest, CancellationToken cancellationToken)
+    {
+        var repository = catalog.Repository;
+        var missing = catalog.Packs.Select(pack => pack.File.Name).Concat(manifest.Metadata.Select(chunk => chunk.File)).ToHashSet();
+        await foreach (var file in repository.ListAsync(BackupLayout.Packs, cancellationToken).Concat(repository.ListAsync(BackupLayout.Metadata, cancellationToken)))
+        {
+            missing.Remove(file.Name);
+        }
+
+        if (missing.Count > 0)
+        {
+            throw new BackupTargetException($"{missing.First()} was removed from {repository.Target.Name} during the backup. Run the backup again.");
+        }
+    }
+
+    private async Task<SnapshotManifest> CopyAsync(
+        PackCatalog catalog, ParentSnapshot parent, string run, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
+    {
+        progress.Begin("metadata");
+        var damagedBefore = progress.Tally().Damaged;
+        using var reader = readers.Enter(metadata.PublishedSequence);
+        reader.KeepOnly(new HeldContent { Others = static _ => true });
+        var writer = new SnapshotWriter(catalog, run, parent, rootKey);
+        var manifest = await TakeAsync(writer, run, settings, progress, cancellationToken);
+
+        // From here on, garbage collection waits only for blobs that have not been copied yet.
+        reader.KeepOnly(new HeldContent { Others = id => writer.Missing.Contains(new BlobId(id)) });
+        progress.Begin("objects", writer.MissingBytes);
+        using var copier = new BlobCopier(catalog, run, storage, writer, new Pace(settings.BytesPerSecond, time));
+        await copier.CopyAsync(progress, cancellationToken);
+        return manifest with { Damaged = progress.Tally().Damaged - damagedBefore };
     }
 
     private async Task<SnapshotManifest> TakeAsync(
@@ -72,16 +127,15 @@ internal sealed class BackupWork(IMetadataStore metadata, IObjectStorage storage
         var takenAt = time.GetUtcNow();
         await writer.WriteAsync(snapshot, progress, cancellationToken);
         var counters = await snapshot.CountAllAsync(cancellationToken);
-        var boots = await snapshot.ListBootsAsync(node: 0, cancellationToken);
         return new SnapshotManifest
         {
             Name = run,
             TakenAt = takenAt,
             StoreId = metadata.StoreId,
             Release = BuildInformation.Version,
-            HighestBoot = boots.Select(boot => boot.Boot).DefaultIfEmpty().Max(),
+            HighestBoot = await Timelines.HighestBootAsync(snapshot, cancellationToken),
             RootKeyId = rootKey?.Id,
-            RootKey = settings.WithRootKey ? rootKey?.ToHex() ?? throw new BackupTargetException("There is no root key at hand to be put into the backup.") : null,
+            RootKey = settings.WithRootKey ? rootKey?.ToHex() ?? throw new BackupTargetException("Cannot include the root key because it was not found.") : null,
             Buckets = counters.Buckets,
             Objects = counters.Objects,
             Bytes = counters.Bytes,
@@ -101,44 +155,8 @@ internal sealed class BackupWork(IMetadataStore metadata, IObjectStorage storage
         }
     }
 
-    private async Task RequireOwnAsync(BackupRepository repository, CancellationToken cancellationToken)
-    {
-        if (await repository.FindStoreAsync(cancellationToken) is not { } storeId)
-        {
-            await repository.WriteIdentityAsync(metadata.StoreId, cancellationToken);
-        }
-        else if (storeId != metadata.StoreId)
-        {
-            throw new BackupTargetException(
-                $"{repository.Target.Name} has backups of store {storeId}, and this is store {metadata.StoreId}: name another folder or prefix.");
-        }
-    }
-
-    /// <summary>Takes over what a run copied that was interrupted; the answer is its pieces of large blobs.</summary>
-    private static async Task<HashSet<(BlobId Blob, long Offset)>> AdoptAsync(
-        BackupRepository repository, string? latest, BlobIdSet present, CancellationToken cancellationToken)
-    {
-        var pieces = new HashSet<(BlobId, long)>();
-        await foreach (var pack in repository.ListPacksAsync(after: latest, cancellationToken))
-        {
-            foreach (var entry in await repository.ReadIndexAsync(pack, cancellationToken) ?? [])
-            {
-                if (entry is { Offset: 0, Length: < BackupPack.DataSize })
-                {
-                    present.Add(entry.Blob);
-                }
-                else
-                {
-                    pieces.Add((entry.Blob, entry.Offset));
-                }
-            }
-        }
-
-        return pieces;
-    }
-
-    /// <summary>A file that the target takes and that then is an object here says that the target is this store, whatever it is called.</summary>
-    private async Task RefuseItselfAsync(IBackupTarget target, CancellationToken cancellationToken)
+    /// <summary>Writes a probe and looks for it in this store, which detects a backup into itself under any host name.</summary>
+    private async Task RejectOwnBucketAsync(IBackupTarget target, CancellationToken cancellationToken)
     {
         var probe = $"probes/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";
         if (target.ObjectOf(probe) is not var (bucket, key))
@@ -152,7 +170,7 @@ internal sealed class BackupWork(IMetadataStore metadata, IObjectStorage storage
         await target.DeleteAsync(probe, cancellationToken);
         if (isItself)
         {
-            throw new BackupTargetException($"{target.Name} is a bucket of this very store, with which the backup would be lost.");
+            throw new BackupTargetException($"{target.Name} is a bucket of the store being backed up. Use a folder or another S3 server.");
         }
     }
 }

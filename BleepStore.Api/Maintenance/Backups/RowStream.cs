@@ -3,18 +3,18 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Rows one after the other, each with its length before it (u32, little-endian).</summary>
+/// <summary>A sequence of encoded rows, each prefixed with its length (u32, little-endian).</summary>
 internal sealed class RowStream
 {
     private readonly SnapshotRowEncoding _encoding = new();
     private byte[] _bytes = new byte[1 << 20];
 
-    /// <summary>Bytes of all rows since <see cref="Clear"/>.</summary>
+    /// <summary>The rows added since the last <see cref="Clear"/>.</summary>
     public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, Length);
 
     public int Length { get; private set; }
 
-    /// <summary>Adds a row; the answer is its bytes, without its length.</summary>
+    /// <summary>Appends a row and returns its encoding without the length prefix.</summary>
     public ReadOnlySpan<byte> Add(SnapshotRow row)
     {
         var encoded = _encoding.Encode(row);

@@ -1,65 +1,86 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>What a backup holds of one instant of a store. It is written last, so that where it is, all that it needs is.</summary>
+/// <summary>Describes one snapshot. It is written after all files that the snapshot needs.</summary>
 internal sealed record SnapshotManifest
 {
-    /// <summary>The format that this release writes; it reads all up to it.</summary>
-    public const int CurrentFormat = 1;
+    /// <summary>Format 1 indexes packs by blob ID, and format 2 by <see cref="BackupBlob.Key"/>. Both can be read.</summary>
+    public const int CurrentFormat = 2;
 
     public int Format { get; init; } = CurrentFormat;
 
-    /// <summary>The time at which it was begun, in a form that sorts and is a file's name.</summary>
+    /// <summary>The start time of the run, as a sortable file name.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The instant whose state it holds.</summary>
+    /// <summary>The point in time that the snapshot captures.</summary>
     public required DateTimeOffset TakenAt { get; init; }
 
-    /// <summary>The store it was taken of; a restored store has the same.</summary>
+    /// <summary>The ID of the store. Clones and restored stores keep it.</summary>
     public required string StoreId { get; init; }
 
-    /// <summary>The release that wrote it.</summary>
+    /// <summary>The BleepStore version that wrote the snapshot.</summary>
     public required string Release { get; init; }
 
-    /// <summary>The highest boot of the store by then.</summary>
     public required uint HighestBoot { get; init; }
 
-    /// <summary>Names the root key that the store needs; null where it had none of its own.</summary>
+    /// <summary>The ID of the root key that a restore needs, if known.</summary>
     public string? RootKeyId { get; init; }
 
-    /// <summary>The root key itself in hex digits, where it was asked for.</summary>
+    /// <summary>The root key in hex, if the operator chose to include it.</summary>
     public string? RootKey { get; init; }
 
     public long Buckets { get; init; }
 
-    /// <summary>Current objects.</summary>
+    /// <summary>The number of current objects.</summary>
     public long Objects { get; init; }
 
-    /// <summary>Plain bytes of all versions.</summary>
+    /// <summary>The plaintext size of all versions.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>The rows of the metadata, in order.</summary>
+    /// <summary>The metadata rows, in order.</summary>
     public ImmutableArray<MetadataChunk> Metadata { get; init; } = [];
 
-    /// <summary>Blobs that could not be read when the snapshot was made, and are not in it.</summary>
+    /// <summary>The number of blobs and inline bodies that could not be read from the store.</summary>
     public long Damaged { get; init; }
+
+    /// <summary>The copy of the store that wrote the snapshot. Null in format 1.</summary>
+    public SnapshotSource? Source { get; init; }
+
+    /// <summary>The SHA-256 of all other fields. Null in format 1.</summary>
+    public string? Checksum { get; init; }
+
+    [JsonIgnore]
+    public string Timeline => Source?.Timeline ?? Timelines.First;
+
+    public string ComputeChecksum()
+        => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(this with { Checksum = null }, BackupJson.Default.SnapshotManifest)));
 }
 
-/// <summary>Some rows of the metadata: a compressed file that snapshots share while the rows stay as they are.</summary>
-/// <param name="File">Its name at the target.</param>
-/// <param name="Hash">SHA-256 of the rows, in hex digits.</param>
-/// <param name="Length">Bytes of the rows, unpacked.</param>
+/// <summary>Distinguishes copies of a store that have the same store ID. See <see cref="Timelines"/>.</summary>
+/// <param name="Location">Where the metadata and object data were stored.</param>
+/// <param name="Sequence">The metadata commit sequence when the backup started.</param>
+internal sealed record SnapshotSource(string Timeline, string Host, string Location, long Sequence);
+
+/// <summary>A compressed file of metadata rows. Snapshots share it for as long as the rows are unchanged.</summary>
+/// <param name="Hash">The SHA-256 of the uncompressed rows, in hex.</param>
+/// <param name="Length">The uncompressed size in bytes.</param>
 internal sealed record MetadataChunk(string File, string Hash, int Length);
 
-/// <summary>Whose backups are at a target.</summary>
-/// <param name="Format">The format that its files have.</param>
-/// <param name="StoreId">The store.</param>
+/// <summary>Records which store a backup target belongs to.</summary>
 internal sealed record BackupIdentity(int Format, string StoreId);
 
-/// <summary>The documents of a backup as JSON.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, WriteIndented = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+/// <summary>JSON serialization for backup files. The line ending is fixed because it is part of the manifest checksum.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    WriteIndented = true,
+    NewLine = "\n",
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(SnapshotManifest))]
 [JsonSerializable(typeof(BackupIdentity))]
 internal sealed partial class BackupJson : JsonSerializerContext;

@@ -12,75 +12,65 @@ using BleepStore.Storage.Checksums;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Writes the rows of a snapshot to a backup, in files that end where the rows themselves say: a changed row changes its own file alone, and those that
-/// the snapshot before has are not written again. Notes which blobs the rows name, and in which files are some that the backup lacks.
+/// Writes a snapshot's rows in content-defined chunks, so that a changed row affects only its own chunk and the parent's other chunks are reused.
+/// Also collects the blobs that the target lacks.
 /// </summary>
-/// <param name="repository">The backup.</param>
-/// <param name="run">The name of this run.</param>
-/// <param name="known">Files of rows that the latest snapshot names and that are there.</param>
-/// <param name="present">Blobs that the backup has.</param>
-/// <param name="rootKey">What secrets are wrapped by; null where nobody knows.</param>
-internal sealed class SnapshotWriter(BackupRepository repository, string run, IEnumerable<MetadataChunk> known, BlobIdSet present, RootKey? rootKey)
+/// <param name="rootKey">The key that all secrets must be wrapped with, or null if it is unknown.</param>
+internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnapshot parent, RootKey? rootKey)
 {
-    private const int SmallestFile = 128 * 1024;
-    private const int LargestFile = 4 << 20;
+    private const int MinChunkBytes = 128 * 1024;
+    private const int MaxChunkBytes = 4 << 20;
 
-    // How many bytes more a file has on average before a row ends it.
-    private const long AverageRest = 256 * 1024;
-    private const int WritesAtOnce = 4;
+    // The average number of bytes between the minimum chunk size and the next boundary.
+    private const long AverageExtraBytes = 256 * 1024;
+    private const int ConcurrentWrites = 4;
 
-    private readonly Dictionary<string, MetadataChunk> _known = known.DistinctBy(chunk => chunk.Hash).ToDictionary(chunk => chunk.Hash);
     private readonly ImmutableArray<MetadataChunk>.Builder _chunks = ImmutableArray.CreateBuilder<MetadataChunk>();
     private readonly Queue<Task> _writes = [];
     private readonly RowStream _rows = new();
-    private bool _namesMissing;
+    private bool _chunkHasMissingBlobs;
 
-    /// <summary>All files of the snapshot's rows.</summary>
     public ImmutableArray<MetadataChunk> Chunks => _chunks.ToImmutable();
 
-    /// <summary>Those that name blobs which the backup lacks.</summary>
+    /// <summary>The chunks that reference blobs in <see cref="Missing"/>.</summary>
     public List<MetadataChunk> Incomplete { get; } = [];
 
-    /// <summary>All blobs that the rows name.</summary>
-    public BlobIdSet Named { get; } = new();
-
-    /// <summary>Those that the backup lacks.</summary>
+    /// <summary>The blobs that still have to be copied.</summary>
     public BlobIdSet Missing { get; } = new();
 
-    /// <summary>Bytes of those.</summary>
     public long MissingBytes { get; private set; }
 
-    /// <summary>Names of the buckets by their ids.</summary>
+    /// <summary>Bucket names by ID.</summary>
     public Dictionary<long, string> Buckets { get; } = [];
 
-    /// <summary>Reads the snapshot to its end; all of it is durable on return.</summary>
+    /// <summary>Writes all rows. They are durable on return.</summary>
     public async Task WriteAsync(IMetadataStore snapshot, CheckRun progress, CancellationToken cancellationToken)
     {
         try
         {
             await foreach (var row in SnapshotRows.ReadAsync(snapshot, cancellationToken))
             {
-                Note(row, progress);
+                Inspect(row, progress);
                 var bytes = _rows.Add(row);
-                var isEnd = _rows.Length >= SmallestFile && Crc32C.Append(0, bytes) < uint.MaxValue / AverageRest * Math.Min(bytes.Length, AverageRest);
-                if (isEnd || _rows.Length >= LargestFile)
+                var isEnd = _rows.Length >= MinChunkBytes && Crc32C.Append(0, bytes) < uint.MaxValue / AverageExtraBytes * Math.Min(bytes.Length, AverageExtraBytes);
+                if (isEnd || _rows.Length >= MaxChunkBytes)
                 {
-                    await EndFileAsync(cancellationToken);
+                    await FlushChunkAsync(cancellationToken);
                 }
             }
 
-            await EndFileAsync(cancellationToken);
+            await FlushChunkAsync(cancellationToken);
         }
         finally
         {
-            // Also after an error nobody may write any more.
+            // No write may outlive the run, even after an error.
             await Task.WhenAll(_writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await Task.WhenAll(_writes);
     }
 
-    private void Note(SnapshotRow row, CheckRun progress)
+    private void Inspect(SnapshotRow row, CheckRun progress)
     {
         switch (row.Record)
         {
@@ -90,15 +80,16 @@ internal sealed class SnapshotWriter(BackupRepository repository, string run, IE
             case StoreKeyRecord key: RequireKey(key.WrappedKey); break;
         }
 
-        foreach (var segment in row.Segments.Where(segment => segment.Kind == SegmentKind.Blob))
+        foreach (var segment in row.Segments.Where(segment => segment.Kind == SegmentKind.Inline && !SnapshotCheck.IsInlineIntact(row, segment)))
         {
-            var blob = new BlobId(segment.BlobId);
-            Named.Add(blob);
-            if (!present.Contains(blob) && Missing.Add(blob))
-            {
-                MissingBytes += segment.Length;
-                _namesMissing = true;
-            }
+            progress.Report(new Finding(FindingKind.BlobDamaged, SnapshotCheck.PlaceOf(row, Buckets), "the inline data is missing or corrupt", new BlobId(segment.BlobId)));
+        }
+
+        foreach (var blob in BackupBlob.AllOf(row, SnapshotManifest.CurrentFormat).Where(blob => !catalog.Contains(blob)))
+        {
+            Missing.Add(blob.Id);
+            MissingBytes += blob.Length;
+            _chunkHasMissingBlobs = true;
         }
     }
 
@@ -106,11 +97,11 @@ internal sealed class SnapshotWriter(BackupRepository repository, string run, IE
     {
         if (rootKey?.IsWrappedByIt(wrapped.Span) == false)
         {
-            throw new BackupTargetException("The root key is being replaced, and a backup needs one key alone: run it again when that is done.");
+            throw new BackupTargetException("Some secrets are not wrapped with the current root key. Wait for the key rotation to finish, then run the backup again.");
         }
     }
 
-    private async ValueTask EndFileAsync(CancellationToken cancellationToken)
+    private async ValueTask FlushChunkAsync(CancellationToken cancellationToken)
     {
         if (_rows.Length == 0)
         {
@@ -118,26 +109,27 @@ internal sealed class SnapshotWriter(BackupRepository repository, string run, IE
         }
 
         var hash = Convert.ToHexStringLower(SHA256.HashData(_rows.Written.Span));
-        if (!_known.TryGetValue(hash, out var chunk))
+        var (chunk, isIntact) = parent.Chunks.GetValueOrDefault(
+            hash, (new MetadataChunk($"{BackupLayout.Metadata}/{run}/{_chunks.Count:x8}", hash, _rows.Length), false));
+        if (!isIntact)
         {
-            chunk = new MetadataChunk($"{BackupRepository.MetadataFolder}/{run}/{_chunks.Count:x8}", hash, _rows.Length);
             _writes.Enqueue(WriteChunkAsync(chunk.File, _rows.Written.ToArray(), cancellationToken));
         }
 
         _chunks.Add(chunk);
-        if (_namesMissing)
+        if (_chunkHasMissingBlobs)
         {
             Incomplete.Add(chunk);
         }
 
-        _namesMissing = false;
+        _chunkHasMissingBlobs = false;
         _rows.Clear();
-        while (_writes.Count >= WritesAtOnce)
+        while (_writes.Count >= ConcurrentWrites)
         {
             await _writes.Dequeue();
         }
     }
 
     private Task WriteChunkAsync(string file, byte[] rows, CancellationToken cancellationToken)
-        => Task.Run(async () => await repository.WriteChunkAsync(file, rows, cancellationToken), cancellationToken);
+        => Task.Run(async () => await catalog.Repository.WriteChunkAsync(file, rows, cancellationToken), cancellationToken);
 }

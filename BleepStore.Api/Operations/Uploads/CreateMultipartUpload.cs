@@ -92,7 +92,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
     public static bool CouldBeGiven(string uploadId) => uploadId.Length == 48 && uploadId.All(char.IsAsciiHexDigitLower);
 
     /// <summary>Sorts by initiation; the rest cannot be guessed.</summary>
-    private static string NewUploadId(DateTimeOffset now)
+    public static string NewUploadId(DateTimeOffset now)
     {
         Span<byte> random = stackalloc byte[16];
         RandomNumberGenerator.Fill(random);

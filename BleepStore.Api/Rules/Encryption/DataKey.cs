@@ -42,16 +42,40 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
     /// <exception cref="BlobCorruptException">The row commits to another key.</exception>
     public SegmentCipher OpenSegment(BlobId id, ReadOnlySpan<byte> keySalt)
     {
+        var originalId = id;
+        if (keySalt.Length == SaltBytes + CommitmentBytes + BlobIdBytes)
+        {
+            originalId = new BlobId(BinaryPrimitives.ReadUInt128BigEndian(keySalt[^BlobIdBytes..]));
+            keySalt = keySalt[..^BlobIdBytes];
+        }
+
         if (keySalt.Length != SaltBytes + CommitmentBytes)
         {
             throw new BlobCorruptException(id, keySalt.IsEmpty ? "its row says that it is plain, its object's that it is encrypted" : "its row has no key salt of this version");
         }
 
         Span<byte> derived = stackalloc byte[SizeBytes + CommitmentBytes];
-        Derive(id, keySalt[..SaltBytes], derived);
+        Derive(originalId, keySalt[..SaltBytes], derived);
         return CryptographicOperations.FixedTimeEquals(derived[SizeBytes..], keySalt[SaltBytes..])
             ? Take(derived)
             : throw new BlobCorruptException(id, "it was encrypted with another key than its object's");
+    }
+
+    /// <summary>
+    /// Returns the key salt for ciphertext that is copied from blob <paramref name="id"/> to a new blob. It ends with the ID that the segment key
+    /// was derived from.
+    /// </summary>
+    public static ReadOnlyMemory<byte> PinBlobId(ReadOnlyMemory<byte> keySalt, BlobId id)
+    {
+        if (keySalt.Length != SaltBytes + CommitmentBytes)
+        {
+            return keySalt;
+        }
+
+        var pinned = new byte[keySalt.Length + BlobIdBytes];
+        keySalt.CopyTo(pinned);
+        BinaryPrimitives.WriteUInt128BigEndian(pinned.AsSpan(keySalt.Length), id.Value);
+        return pinned;
     }
 
     public override string ToString() => "data key";

@@ -43,6 +43,8 @@ namespace BleepStore.Api.Server.Admin;
 [JsonSerializable(typeof(NewCredential))]
 [JsonSerializable(typeof(OwnershipView))]
 [JsonSerializable(typeof(PolicyRoutes.PoliciesView))]
+[JsonSerializable(typeof(RestoreRequest))]
+[JsonSerializable(typeof(RestoreRoutes.RestoreView))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]
 [JsonSerializable(typeof(ServerRoutes.ServerStatus))]
 [JsonSerializable(typeof(ServerRoutes.SettingsView))]

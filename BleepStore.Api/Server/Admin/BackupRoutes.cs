@@ -6,35 +6,18 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>What a backup is asked for: <c>POST /admin/backup</c>.</summary>
-internal sealed record BackupOrder
+/// <summary>The body of <c>POST /admin/backup</c>. See <see cref="BackupSettings"/>.</summary>
+internal sealed record BackupOrder : BackupTargetRequest
 {
-    /// <summary>A folder of the server's machine, by its absolute path, or <c>s3://bucket/prefix</c>.</summary>
-    public required string Target { get; init; }
-
-    /// <summary>How many snapshots to keep; null for all.</summary>
     public int? Keep { get; init; }
 
-    /// <summary>True to put the root key into the snapshot.</summary>
     public bool WithRootKey { get; init; }
 
-    /// <summary>Bytes a second to read of objects at most, such as 50MiB.</summary>
+    /// <summary>The read rate limit per second, such as <c>50MiB</c>.</summary>
     public string? Rate { get; init; }
-
-    /// <summary>URL of the S3 server; null for what the server's own environment says.</summary>
-    public string? EndpointUrl { get; init; }
-
-    public string? Region { get; init; }
-
-    /// <summary>Keys for it; null for those of the server's own environment.</summary>
-    public string? AccessKey { get; init; }
-
-    public string? SecretKey { get; init; }
-
-    public string? SessionToken { get; init; }
 }
 
-/// <summary>Backups of the running server: <c>/admin/backup</c>. POST starts one, GET shows it, DELETE stops it.</summary>
+/// <summary><c>/admin/backup</c>: POST starts a backup, GET returns its status, and DELETE cancels it.</summary>
 internal sealed class BackupRoutes(BackupJobs jobs, BleepStoreOptions options, HostEnvironmentValues environment) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
@@ -44,33 +27,27 @@ internal sealed class BackupRoutes(BackupJobs jobs, BleepStoreOptions options, H
         new("DELETE", "/admin/backup", StopAsync),
     ];
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "Whoever is given the target disposes it.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
     private async ValueTask<AdminAnswer> StartAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var order = await request.ReadJsonAsync<BackupOrder>(cancellationToken);
+        var body = await request.ReadJsonAsync<BackupOrder>(cancellationToken);
         var rate = 0L;
-        if (order.Rate is not null && !ByteSizes.TryParse(order.Rate, out rate))
+        if (body.Rate is not null && !ByteSizes.TryParse(body.Rate, out rate))
         {
-            return AdminAnswer.BadRequest("rate must be a number of bytes a second, such as 50MiB; 0 for no bound.");
+            return AdminAnswer.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for no limit.");
         }
 
-        if (order.Keep < 1)
+        if (body.Keep < 1)
         {
             return AdminAnswer.BadRequest("keep must be at least 1.");
         }
 
-        if (!BackupTargets.IsS3(order.Target) && !Path.IsPathFullyQualified(order.Target))
-        {
-            return AdminAnswer.BadRequest("target must be the absolute path of a folder, or s3://BUCKET/PREFIX.");
-        }
-
         try
         {
-            BackupTargets.RequireApart(order.Target, Path.GetFullPath(options.Storage.LocalRoot));
-            var target = BackupTargets.Open(order.Target, () => AccessOf(order));
-            return await jobs.TryStartAsync(target, new BackupSettings(order.Keep, order.WithRootKey, rate))
+            var target = BackupRegistration.OpenTarget(body.RequireTarget(), options, () => body.ResolveAccess(environment.Variables));
+            return await jobs.TryStartAsync(target, new BackupSettings(body.Keep, body.WithRootKey, rate))
                 ? AdminAnswer.Accepted(View())
-                : AdminAnswer.Conflict($"A backup to {jobs.Target} is running: GET /admin/backup shows it, DELETE stops it.");
+                : AdminAnswer.Conflict($"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it.");
         }
         catch (BackupTargetException e)
         {
@@ -84,12 +61,12 @@ internal sealed class BackupRoutes(BackupJobs jobs, BleepStoreOptions options, H
         return AdminAnswer.Ok(View());
     }
 
-    private S3Access AccessOf(BackupOrder order)
-        => order.AccessKey is not null
-            ? new S3Access(order.EndpointUrl, order.Region, order.AccessKey, order.SecretKey, order.SessionToken)
-            : S3Access.Read(order.EndpointUrl, order.Region, environment.Variables);
-
-    private BackupView View() => new(jobs.Target, jobs.Snapshot, IntegrityRoutes.View(jobs.Slot.Run));
+    private BackupView View()
+    {
+        // Read the state first, so that a finished run always comes with its snapshot name.
+        var run = IntegrityRoutes.View(jobs.Slot.Run);
+        return new BackupView(jobs.Target, jobs.Snapshot, run);
+    }
 
     internal sealed record BackupView(string? Target, string? Snapshot, object Backup);
 }

@@ -9,11 +9,12 @@ using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Makes, lists, verifies and prunes backups. The backup of a store that a server has is the server's work, which is shown here.</summary>
+/// <summary>Creates, lists, verifies and prunes backups. If a server has the store open, the backup is delegated to it.</summary>
 internal static class BackupCommand
 {
     private static readonly JsonSerializerOptions OneLine = new(AdminAnswer.Json) { WriteIndented = false };
@@ -37,15 +38,17 @@ internal static class BackupCommand
         }
         catch (StartException reason)
         {
-            // Mostly because a server has it.
+            // The usual cause is that a server has the store open.
             return await new RemoteBackup(options, arguments, report).RunAsync(signals.Stop, reason);
         }
 
         await using (store)
         {
-            BackupTargets.RequireApart(arguments.Target, options.Storage.LocalRoot);
-            await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
-            var work = new BackupWork(store.Metadata, store.Storage, new ReaderRegistry(), FindRootKey(options, environment), TimeProvider.System);
+            await using var target = BackupRegistration.OpenTarget(arguments.Target, options, arguments.Access);
+            var work = new BackupWork(store.Metadata, store.Storage, new ReaderRegistry(), FindRootKey(options, environment), TimeProvider.System)
+            {
+                Location = BackupRegistration.LocationOf(options),
+            };
             return await RunAsync("backup", report, BackUpAsync, signals.Stop);
 
             async Task BackUpAsync(CheckRun run, CancellationToken token)
@@ -61,13 +64,21 @@ internal static class BackupCommand
         await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
         var repository = new BackupRepository(target);
         var names = await repository.ListSnapshotsAsync(cancellationToken);
+        var exitCode = ExitCodes.Success;
         foreach (var name in names)
         {
-            var snapshot = await repository.ReadManifestAsync(name, cancellationToken);
+            if (await repository.FindManifestAsync(name, cancellationToken) is not { } snapshot)
+            {
+                await errors.WriteLineAsync(SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(name), name).ToString());
+                exitCode = ExitCodes.DamageFound;
+                continue;
+            }
+
             await output.WriteLineAsync(arguments.IsJson
                 ? JsonSerializer.Serialize(SnapshotView.Of(snapshot), (JsonTypeInfo<SnapshotView>)OneLine.GetTypeInfo(typeof(SnapshotView)))
                 : $"{name}  {snapshot.Objects} objects in {snapshot.Buckets} buckets, {CheckReport.Size(snapshot.Bytes)}"
-                    + (snapshot.Damaged > 0 ? $", {snapshot.Damaged} damaged" : "") + (snapshot.RootKey is null ? "" : ", with root key"));
+                    + (snapshot.Damaged > 0 ? $", {snapshot.Damaged} damaged" : "") + (snapshot.RootKey is null ? "" : ", with root key")
+                    + (snapshot.Source is { Timeline: not Timelines.First } source ? LogText.Escape($", timeline {source.Timeline} ({source.Host}: {source.Location})", 512) : ""));
         }
 
         if (names.IsEmpty)
@@ -75,7 +86,7 @@ internal static class BackupCommand
             await errors.WriteLineAsync($"There is no snapshot in {target.Name}.");
         }
 
-        return ExitCodes.Success;
+        return exitCode;
     }
 
     public static async Task<int> VerifyAsync(BackupArguments arguments, bool mayRepair, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
@@ -93,17 +104,31 @@ internal static class BackupCommand
             "verify", new CheckReport(output, errors, arguments.IsJson), (run, token) => verification.RunAsync(mayRepair, run, token), signals.Stop);
     }
 
-    public static async Task<int> PruneAsync(BackupArguments arguments, TextWriter output, CancellationToken cancellationToken)
+    public static async Task<int> PruneAsync(BackupArguments arguments, bool mergeTimelines, bool isDryRun, TextWriter output, CancellationToken cancellationToken)
     {
         using var signals = new StopSignals(cancellationToken);
-        var keep = arguments.Settings.Keep ?? throw new ConfigurationException("--keep: how many snapshots should stay?");
+        var keep = arguments.Settings.Keep ?? throw new ConfigurationException("--keep is required. Specify the number of snapshots to keep.");
         await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
-        var gone = await new BackupPruning(new BackupRepository(target)).RunAsync(keep, signals.Stop);
-        await output.WriteLineAsync($"prune: {gone} snapshots removed from {target.Name}");
-        return ExitCodes.Success;
+        var result = await BackupPruning.PruneAsync(
+            new BackupRepository(target), new RetentionPolicy(keep, MergeTimelines: mergeTimelines), isDryRun, TimeProvider.System, signals.Stop);
+        var removed = isDryRun ? "would be removed" : "removed";
+        var lines = result.Removed.Select(name => $"{name}  {removed}")
+            .Concat(result.Incomplete.Select(name => $"{name}  kept, but not counted because it is incomplete; see bleepstore backup verify"));
+        foreach (var line in lines.Order(StringComparer.Ordinal))
+        {
+            await output.WriteLineAsync(line);
+        }
+
+        if (result.TimelineCount > 1)
+        {
+            await output.WriteLineAsync($"prune: --keep applies to each of {result.TimelineCount} timelines. Use --merge-timelines to count all snapshots together.");
+        }
+
+        await output.WriteLineAsync($"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {CheckReport.Size(result.FreedBytes)}");
+        return result.Corrupt.Count > 0 ? ExitCodes.DamageFound : ExitCodes.Success;
     }
 
-    /// <summary>Does some work with progress, findings and a last line; the answer is its exit code.</summary>
+    /// <summary>Runs a job in this process, displays its progress, findings and summary, and returns the exit code.</summary>
     public static async Task<int> RunAsync(string name, CheckReport report, Func<CheckRun, CancellationToken, Task> work, CancellationToken stop)
     {
         var run = new CheckRun(name, TimeProvider.System.GetUtcNow(), report.Show);
@@ -118,6 +143,11 @@ internal static class BackupCommand
             {
                 run.End(CheckState.Stopped, TimeProvider.System.GetUtcNow());
             }
+            catch (BackupCorruptException e)
+            {
+                run.Report(e.Finding);
+                run.End(CheckState.Failed, TimeProvider.System.GetUtcNow(), e.Message);
+            }
             catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or IOException or UnauthorizedAccessException or InvalidDataException)
             {
                 run.End(CheckState.Failed, TimeProvider.System.GetUtcNow(), e.Message);
@@ -128,20 +158,20 @@ internal static class BackupCommand
         return ExitCodeOf(run);
     }
 
-    /// <summary>What the process says of a run that has ended.</summary>
     public static int ExitCodeOf(CheckRun run) => run.State switch
     {
+        CheckState.Failed when run.Name == "restore" && run.Findings().Any(finding => finding.Kind == FindingKind.RecordInconsistent) => ExitCodes.DamageFound,
         CheckState.Failed => ExitCodes.Failure,
         CheckState.Stopped => ExitCodes.Interrupted,
         _ => run.Tally().Damaged > 0 ? ExitCodes.DamageFound : ExitCodes.Success,
     };
 
-    /// <summary>A snapshot as <c>--json</c> lists it.</summary>
+    /// <summary>A snapshot in the output of <c>backup list --json</c>.</summary>
     internal sealed record SnapshotView(
-        string Name, DateTimeOffset TakenAt, long Buckets, long Objects, long Bytes, long Damaged, bool HasRootKey, string? RootKeyId)
+        string Name, DateTimeOffset TakenAt, long Buckets, long Objects, long Bytes, long Damaged, bool HasRootKey, string? RootKeyId, SnapshotSource? Source)
     {
         public static SnapshotView Of(SnapshotManifest snapshot) => new(
-            snapshot.Name, snapshot.TakenAt, snapshot.Buckets, snapshot.Objects, snapshot.Bytes, snapshot.Damaged, snapshot.RootKey is not null, snapshot.RootKeyId);
+            snapshot.Name, snapshot.TakenAt, snapshot.Buckets, snapshot.Objects, snapshot.Bytes, snapshot.Damaged, snapshot.RootKey is not null, snapshot.RootKeyId, snapshot.Source);
     }
 
     private static RootKey? FindRootKey(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)

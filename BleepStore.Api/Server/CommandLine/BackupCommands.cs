@@ -1,18 +1,18 @@
 using System.CommandLine;
 using BleepStore.Api.Maintenance.Backups;
 using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>What the command line of a backup, its relatives or a restore asks for.</summary>
+/// <summary>The arguments that the backup and restore commands share.</summary>
 /// <param name="Target">A folder or <c>s3://bucket/prefix</c>.</param>
-/// <param name="File">The configuration file; null for the default one.</param>
-/// <param name="Flags">Keys that flags set, by path.</param>
-/// <param name="Url">URL of the admin API; null for that of the configuration.</param>
-/// <param name="IsJson">True for one JSON object a line.</param>
-/// <param name="Settings">What a backup is asked for.</param>
-/// <param name="Access">Who asks an S3 server.</param>
+/// <param name="File">The configuration file, or null for the default.</param>
+/// <param name="Flags">Configuration keys that command-line options override.</param>
+/// <param name="Url">The admin API URL, or null to derive it from the configuration.</param>
+/// <param name="Access">Resolves the endpoint and credentials of an S3 target.</param>
 internal sealed record BackupArguments(
     string Target,
     string? File,
@@ -22,63 +22,93 @@ internal sealed record BackupArguments(
     BackupSettings Settings,
     Func<S3Access> Access);
 
-/// <summary>The commands <c>backup …</c> and <c>restore</c>.</summary>
+/// <summary>Defines the <c>backup</c> and <c>restore</c> commands.</summary>
 internal sealed class BackupCommands(CommandBuilder cli)
 {
     private readonly Option<string?> _config = new("--config") { Description = "YAML configuration file (default: ./bleepstore.yaml if present)", HelpName = "FILE" };
-    private readonly Option<string?> _data = new("--data") { Description = "Folder of the store, with metadata and objects below it (data, default ./data)", HelpName = "DIR" };
-    private readonly Option<string?> _url = new("--url") { Description = "URL of the admin API of a running server (default: of the configuration)", HelpName = "URL" };
-    private readonly Option<bool> _json = new("--json") { Description = "One JSON object a line on standard output" };
-    private readonly Option<int?> _keep = new("--keep") { Description = "How many snapshots to keep; older ones are removed (default: all)", HelpName = "N" };
-    private readonly Option<bool> _withRootKey = new("--with-root-key") { Description = "Put the root key into the snapshot: whoever reads it then reads all secrets" };
-    private readonly Option<string?> _rate = new("--rate") { Description = "Bytes a second to read at most, such as 50MiB (default: no bound)", HelpName = "BYTES" };
-    private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "URL of the S3 server (default: as the AWS CLI finds it)", HelpName = "URL" };
-    private readonly Option<string?> _region = new("--region") { Description = "Its region", HelpName = "REGION" };
-    private readonly Option<bool> _repair = new("--repair") { Description = "Let the next backup copy anew what is damaged" };
-    private readonly Option<string?> _snapshot = new("--snapshot") { Description = "Name of a snapshot, its beginning, or a time: the latest by then (default: the latest)", HelpName = "NAME" };
+    private readonly Option<string?> _data = new("--data") { Description = "Data directory (default: ./data)", HelpName = "DIR" };
+    private readonly Option<string?> _url = new("--url") { Description = "Admin API URL (default: from the configuration)", HelpName = "URL" };
+    private readonly Option<bool> _json = new("--json") { Description = "Print one JSON object per line" };
+    private readonly Option<int?> _keep = new("--keep") { Description = "Keep this many complete snapshots and remove older ones", HelpName = "N" };
+    private readonly Option<bool> _withRootKey = new("--with-root-key") { Description = "Include the root key; anyone who can read the backup can then decrypt it" };
+    private readonly Option<string?> _rate = new("--rate") { Description = "Maximum bytes to read per second, such as 50MiB (default: unlimited)", HelpName = "BYTES" };
+    private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Endpoint of an S3 target (default: from the AWS configuration)", HelpName = "URL" };
+    private readonly Option<string?> _region = new("--region") { Description = "Region of an S3 target", HelpName = "REGION" };
+    private readonly Option<bool> _repair = new("--repair") { Description = "Mark corrupt data so that the next backup copies it again" };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report what would change without changing anything" };
+    private readonly Option<bool> _mergeTimelines = new("--merge-timelines") { Description = "Count the snapshots of cloned, restored and moved stores together" };
+    private readonly Option<string?> _snapshot = new("--snapshot") { Description = "Snapshot name, name prefix or point in time (default: the latest)", HelpName = "NAME" };
+    private readonly Option<string?> _bucket = new("--bucket") { Description = "Restore only this bucket, into a running server", HelpName = "BUCKET" };
+    private readonly Option<string?> _prefix = new("--prefix") { Description = "Restore only keys with this prefix", HelpName = "PREFIX" };
+    private readonly Option<string?> _toBucket = new("--to-bucket") { Description = "Restore into this bucket instead of the original one", HelpName = "BUCKET" };
+    private readonly Option<bool> _overwrite = new("--overwrite") { Description = "Replace objects that have changed since the snapshot" };
 
-    /// <summary>Both.</summary>
     public IEnumerable<Command> All => [Backup(), Restore()];
 
     private Command Backup()
     {
         var command = WithTarget(
             "backup",
-            "Backs up a store, running or not, to a folder or an S3 server; what is there already is not copied again.",
+            "Create an incremental backup of a running or stopped store in a folder or S3 bucket.",
             isOptional: true,
             [_keep, _withRootKey, _rate, _endpoint, _region, _json, _url, _config, _data],
             (arguments, _, token) => BackupCommand.RunAsync(arguments, cli.Environment, cli.Output, cli.Errors, token));
         command.Subcommands.Add(WithTarget(
             "list",
-            "Lists the snapshots of a backup.",
+            "List the snapshots in a backup target.",
             isOptional: false,
             [_endpoint, _region, _json],
             (arguments, _, token) => BackupCommand.ListAsync(arguments, cli.Output, cli.Errors, token)));
         command.Subcommands.Add(WithTarget(
             "verify",
-            "Reads all of a backup and reports what could not be restored.",
+            "Read every snapshot and report what cannot be restored.",
             isOptional: false,
             [_repair, _endpoint, _region, _json],
             (arguments, parsed, token) => BackupCommand.VerifyAsync(arguments, parsed.GetValue(_repair), cli.Output, cli.Errors, token)));
         command.Subcommands.Add(WithTarget(
             "prune",
-            "Removes all but the latest snapshots, and what they alone needed.",
+            "Remove old snapshots and the data that only they use.",
             isOptional: false,
-            [_keep, _endpoint, _region],
-            (arguments, _, token) => BackupCommand.PruneAsync(arguments, cli.Output, token)));
+            [_keep, _dryRun, _mergeTimelines, _endpoint, _region],
+            (arguments, parsed, token) => BackupCommand.PruneAsync(arguments, parsed.GetValue(_mergeTimelines), parsed.GetValue(_dryRun), cli.Output, token)));
         return command;
     }
 
     private Command Restore() => WithTarget(
         "restore",
-        "Restores a snapshot into the empty place that the configuration names.",
+        "Restore a snapshot into an empty store, or one bucket or prefix into a running server.",
         isOptional: false,
-        [_snapshot, _endpoint, _region, _json, _config, _data],
-        (arguments, parsed, token) => RestoreCommand.RunAsync(arguments, parsed.GetValue(_snapshot), cli.Environment, cli.Output, cli.Errors, token));
+        [_snapshot, _bucket, _prefix, _toBucket, _overwrite, _dryRun, _endpoint, _region, _json, _url, _config, _data],
+        RestoreAsync);
+
+    private async Task<int> RestoreAsync(BackupArguments arguments, ParseResult parsed, CancellationToken cancellationToken)
+    {
+        if (parsed.GetValue(_bucket) is not { } bucket)
+        {
+            Option[] bucketOptions = [_prefix, _toBucket, _overwrite, _dryRun, _url];
+            return Array.Find(bucketOptions, option => parsed.GetResult(option) is { Implicit: false }) is { } misplaced
+                ? throw new ConfigurationException($"{misplaced.Name} requires --bucket.")
+                : await RestoreCommand.RunAsync(arguments, parsed.GetValue(_snapshot), cli.Environment, cli.Output, cli.Errors, cancellationToken);
+        }
+
+        var request = new RestoreRequest
+        {
+            Target = arguments.Target,
+            Bucket = bucket,
+            Prefix = parsed.GetValue(_prefix),
+            Snapshot = parsed.GetValue(_snapshot),
+            ToBucket = parsed.GetValue(_toBucket),
+            Overwrite = parsed.GetValue(_overwrite),
+            DryRun = parsed.GetValue(_dryRun),
+        };
+        using var signals = new StopSignals(cancellationToken);
+        var options = ConfigurationLoader.Load(arguments.File, cli.Environment, arguments.Flags);
+        return await new RemoteBackup(options, arguments, new CheckReport(cli.Output, cli.Errors, arguments.IsJson)).RestoreAsync(request, cli.Output, signals.Stop);
+    }
 
     private Command WithTarget(string verb, string description, bool isOptional, Option[] options, Func<BackupArguments, ParseResult, CancellationToken, Task<int>> run)
     {
-        // With subcommands the parser would ask for it there, too.
+        // A required argument would also be required before each subcommand.
         var target = new Argument<string?>("TARGET")
         {
             Description = "A folder, or s3://BUCKET/PREFIX",
@@ -86,14 +116,22 @@ internal sealed class BackupCommands(CommandBuilder cli)
         };
         return cli.Create(verb, description, [target, .. options], async (parsed, cancellationToken) =>
         {
-            var name = parsed.GetValue(target) ?? throw new ConfigurationException("TARGET: where should the backup go? Name a folder or s3://BUCKET/PREFIX.");
+            var name = parsed.GetValue(target) ?? throw new ConfigurationException("TARGET is required. Specify a folder or s3://BUCKET/PREFIX.");
             try
             {
                 return await run(Read(name, parsed), parsed, cancellationToken);
             }
             catch (BackupTargetException e)
             {
-                throw new Server.Hosting.StartException(ExitCodes.Failure, e.Message, e);
+                throw new StartException(ExitCodes.Failure, e.Message, e);
+            }
+            catch (BackupCorruptException e)
+            {
+                throw new StartException(ExitCodes.DamageFound, e.Message, e);
+            }
+            catch (OperationCanceledException e) when (e.InnerException is not TimeoutException)
+            {
+                throw new StartException(ExitCodes.Interrupted, $"The {verb} command was interrupted. It is safe to run it again.", e);
             }
         });
     }
@@ -103,7 +141,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
         var rate = 0L;
         if (Find(parsed, _rate) is { } text && !ByteSizes.TryParse(text, out rate))
         {
-            throw new ConfigurationException($"--rate = {text}: must be a number of bytes a second such as 52428800, 50MiB or 100MB.");
+            throw new ConfigurationException($"--rate = {text}: must be a number of bytes per second, such as 52428800, 50MiB or 100MB.");
         }
 
         var keep = Find(parsed, _keep);

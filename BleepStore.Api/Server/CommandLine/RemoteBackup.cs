@@ -1,41 +1,93 @@
+using System.Globalization;
 using System.Text.Json;
+using BleepStore.Api.Maintenance.Backups.Buckets;
 using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Lets a running server make a backup, and shows how far it is. Whoever stops the command stops the backup.</summary>
+/// <summary>Runs a backup or bucket restore on a server and displays its progress. Interrupting the command cancels the job.</summary>
 internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments arguments, CheckReport report)
 {
-    private const string Path = "/admin/backup";
+    private const int MaxKeyLength = 1024;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Starts the backup and waits for its end; the answer is the exit code.</summary>
-    /// <param name="stop">Stops it.</param>
-    /// <param name="reason">Why this process does not do it, which is said where no server answers either.</param>
+    /// <summary>Runs a backup and returns the exit code.</summary>
+    /// <param name="reason">Why the store could not be opened locally. It is thrown if no server responds either.</param>
     public async Task<int> RunAsync(CancellationToken stop, StartException? reason = null)
     {
         using var client = new AdminClient(options, arguments.Url);
-        var order = OrderOf(client.Server);
         try
         {
-            _ = await client.SendAsync(HttpMethods.Get, Path, body: null, stop);
+            _ = await client.SendAsync(HttpMethods.Get, "/admin/backup", body: null, stop);
         }
         catch (StartException e) when (reason is not null && e.InnerException is HttpRequestException)
         {
             throw reason;
         }
 
-        _ = await client.SendAsync(HttpMethods.Post, Path, JsonSerializer.Serialize(order, AdminJson.Default.BackupOrder), stop);
-        var run = new CheckRun("backup", TimeProvider.System.GetUtcNow(), report.Show);
-        JsonElement view;
+        var settings = arguments.Settings;
+        var request = new BackupOrder
+        {
+            Target = arguments.Target,
+            Keep = settings.Keep,
+            WithRootKey = settings.WithRootKey,
+            Rate = settings.BytesPerSecond.ToString(CultureInfo.InvariantCulture),
+        };
+        var (run, _) = await RunJobAsync(client, "backup", request, stop);
+        report.ShowSummary(run);
+        return BackupCommand.ExitCodeOf(run);
+    }
+
+    /// <summary>Runs a bucket restore and returns the exit code.</summary>
+    public async Task<int> RestoreAsync(RestoreRequest request, TextWriter output, CancellationToken stop)
+    {
+        using var client = new AdminClient(options, arguments.Url);
+        var (run, view) = await RunJobAsync(client, "restore", request, stop);
+        var result = view.GetProperty("result").Deserialize(AdminJson.Default.BucketRestoreResult)!;
+        foreach (var line in arguments.IsJson ? [JsonSerializer.Serialize(result, AdminJson.Default.BucketRestoreResult)] : Describe(result, request.Overwrite))
+        {
+            await output.WriteLineAsync(line.AsMemory(), CancellationToken.None);
+        }
+
+        report.ShowSummary(run);
+        return BackupCommand.ExitCodeOf(run);
+    }
+
+    private static string[] Describe(BucketRestoreResult result, bool overwrite) =>
+    [
+        .. result.Notes,
+        .. result.ConflictKeys.Distinct().Order(StringComparer.Ordinal).Select(key => $"conflict: {LogText.Escape(key, MaxKeyLength)}: the store has different data, which is kept"),
+        $"{(result.DryRun ? "Would restore" : "Restored")} {result.Restored} versions ({CheckReport.Size(result.RestoredBytes)}); "
+            + $"{result.Unchanged} unchanged, {result.Conflicts} conflicts."
+            + (result.Conflicts > 0 && !overwrite ? " Use --overwrite to replace changed objects, or --to-bucket to restore into another bucket." : ""),
+    ];
+
+    private async Task<(CheckRun Run, JsonElement View)> RunJobAsync(AdminClient client, string job, BackupTargetRequest request, CancellationToken stop)
+    {
+        var path = $"/admin/{job}";
+        var view = JsonElement.Parse(
+            await client.SendAsync(HttpMethods.Post, path, JsonSerializer.Serialize(Complete(request, client.Server), request.GetType(), AdminJson.Default), stop));
+        var startedAt = view.GetProperty(job).GetProperty("started_at").GetString();
+        var run = new CheckRun(job, TimeProvider.System.GetUtcNow(), report.Show);
         await using (report.ShowProgress(run, TimeProvider.System))
         {
-            view = await FollowAsync(client, run, stop);
+            for (var (reported, polls) = (0, 0); run.State == CheckState.Running; polls++)
+            {
+                await Task.Delay(PollInterval * Math.Min(1, polls / 10.0), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                view = JsonElement.Parse(await client.SendAsync(stop.IsCancellationRequested ? HttpMethods.Delete : HttpMethods.Get, path, body: null, CancellationToken.None));
+                if (!view.GetProperty(job).TryGetProperty("started_at", out var started) || started.GetString() != startedAt)
+                {
+                    throw new StartException(ExitCodes.Failure, $"The server restarted or started another {job}, so the result is unknown. See the server log.");
+                }
+
+                CheckJson.Follow(run, view.GetProperty(job), ref reported);
+            }
         }
 
         if (view.GetProperty("snapshot").GetString() is { } snapshot)
@@ -43,46 +95,23 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
             report.ShowSnapshot(snapshot, view.GetProperty("target").GetString()!);
         }
 
-        report.ShowSummary(run);
-        return BackupCommand.ExitCodeOf(run);
+        return (run, view);
     }
 
-    private static async Task<JsonElement> FollowAsync(AdminClient client, CheckRun run, CancellationToken stop)
+    private BackupTargetRequest Complete(BackupTargetRequest request, Uri server)
     {
-        for (var reported = 0; ;)
+        request = request with { Target = BackupTargets.Normalize(request.Target) };
+        if (!BackupTargets.IsS3(request.Target))
         {
-            var answer = await client.SendAsync(stop.IsCancellationRequested ? HttpMethods.Delete : HttpMethods.Get, Path, body: null, CancellationToken.None);
-            var view = JsonDocument.Parse(answer).RootElement;
-            CheckJson.Follow(run, view.GetProperty("backup"), ref reported);
-            if (run.State != CheckState.Running)
-            {
-                return view;
-            }
-
-            await Task.Delay(Interval, TimeProvider.System, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private BackupOrder OrderOf(Uri server)
-    {
-        var order = new BackupOrder
-        {
-            Target = BackupTargets.IsS3(arguments.Target) ? arguments.Target : System.IO.Path.GetFullPath(arguments.Target),
-            Keep = arguments.Settings.Keep,
-            WithRootKey = arguments.Settings.WithRootKey,
-            Rate = arguments.Settings.BytesPerSecond > 0 ? arguments.Settings.BytesPerSecond.ToString(System.Globalization.CultureInfo.InvariantCulture) : null,
-        };
-        if (!BackupTargets.IsS3(arguments.Target))
-        {
-            return order;
+            return request;
         }
 
         var access = arguments.Access();
-        order = order with { EndpointUrl = access.EndpointUrl, Region = access.Region };
+        request = request with { EndpointUrl = access.EndpointUrl, Region = access.Region };
 
-        // Where others could read them on their way, the server has to know keys of its own.
+        // Credentials never cross the network unencrypted. In that case the server uses its own.
         return server.Scheme == Uri.UriSchemeHttps || server.IsLoopback
-            ? order with { AccessKey = access.AccessKey, SecretKey = access.SecretKey, SessionToken = access.SessionToken }
-            : order;
+            ? request with { AccessKey = access.AccessKey, SecretKey = access.SecretKey, SessionToken = access.SessionToken }
+            : request;
     }
 }

@@ -2,10 +2,9 @@ using System.Diagnostics;
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Identities.Oidc;
 using BleepStore.Api.Authorization;
+using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.AccessLogs;
 using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Pipeline;
 using BleepStore.Api.Server.Accounts;
@@ -125,8 +124,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         await using var link = abort.Register(timeout.Cancel);
         try
         {
-            await Task.Delay(_options.Server.DrainDelay, _time, timeout.Token);
-            await drain.RefuseNewAsync().WaitAsync(_options.Server.ShutdownTimeout, _time, timeout.Token);
+            await _time.DelayAsync(_options.Server.DrainDelay, timeout.Token);
+            await _time.WaitAsync(drain.RefuseNewAsync(), _options.Server.ShutdownTimeout, timeout.Token);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
@@ -205,10 +204,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         services.AddSingleton(options.Scrub);
         services.AddHostedService<ScrubSchedule>();
         services.AddSingleton(environment);
-        services.AddSingleton(options.Backup);
-        services.AddSingleton(() => S3Access.Read(endpointUrl: null, region: null, environment.Variables));
-        services.AddSingleton<BackupJobs>();
-        services.AddHostedService<BackupSchedule>();
+        services.AddBackups(store, options, environment);
         if (options.Server.IsReadOnly)
         {
             // Every background service registered so far can change the store.

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
+using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
@@ -19,8 +20,6 @@ internal sealed class DiskRestorePlace : RestorePlace
     /// <summary>The database file's suffix while the restore is in progress.</summary>
     public const string UnfinishedSuffix = ".restoring";
 
-    private const string LockFile = "store.lock";
-
     private readonly string _database;
 
     private DiskRestorePlace(string database, IMetadataStore metadata, IObjectStorage storage)
@@ -31,7 +30,19 @@ internal sealed class DiskRestorePlace : RestorePlace
     {
         var database = Path.GetFullPath(options.Metadata.SqlitePath);
         var root = Path.GetFullPath(options.Storage.LocalRoot);
-        RequireEmpty(database, root);
+        // SQLite would replay a leftover WAL into the restored database.
+        if (File.Exists(database) || SqliteDatabase.HasWal(database))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"A store already exists at {database}. Restore to an empty location, or move the existing store, including its -wal file.");
+        }
+
+        if (File.Exists(database + UnfinishedSuffix))
+        {
+            await RemoveInterruptedRestoreAsync(database + UnfinishedSuffix, root, cancellationToken);
+        }
+
+        RequireEmpty(root);
         return await OpenPartsAsync(options, database, root, storeId, highestBoot, cancellationToken);
     }
 
@@ -70,56 +81,53 @@ internal sealed class DiskRestorePlace : RestorePlace
         }
     }
 
-    private static void RequireEmpty(string database, string root)
+    /// <summary>Rejects a storage directory that contains any data.</summary>
+    public static void RequireEmpty(string root)
     {
-        if (File.Exists(database))
-        {
-            throw new StartException(ExitCodes.StoreUnavailable, $"A store already exists at {database}. Restore to an empty location, or move the existing store.");
-        }
-
-        var isUnfinished = File.Exists(database + UnfinishedSuffix);
-        var entries = Directory.Exists(root) ? Directory.GetFileSystemEntries(root) : [];
-        if (!entries.All(entry => IsEmptyPart(entry) || (isUnfinished && IsOfStorage(entry))))
+        if (Directory.Exists(root) && !Directory.EnumerateFileSystemEntries(root).All(IsEmptyPart))
         {
             throw new StartException(ExitCodes.StoreUnavailable, $"{root} is not empty. Restore to an empty directory, or move its contents.");
         }
-
-        if (isUnfinished)
-        {
-            Clear(database, root);
-        }
     }
 
-    // A concurrent restore locks the storage root before creating its database, so taking the lock rules one out.
-    private static void Clear(string database, string root)
+    private static async Task RemoveInterruptedRestoreAsync(string database, string rootPath, CancellationToken cancellationToken)
     {
-        Directory.CreateDirectory(root);
-        var lockFile = Path.Join(root, LockFile);
-        using var held = new PhysicalFileSystem().Lock(lockFile);
-        foreach (var entry in Directory.GetFileSystemEntries(root).Where(entry => entry != lockFile && IsOfStorage(entry)))
+        // A concurrent restore locks the storage root before creating its database, so taking the lock rules one out.
+        var files = new PhysicalFileSystem();
+        files.CreateDirectory(rootPath);
+        using var root = StorageRoot.Inspect(files, rootPath);
+        var entries = Directory.EnumerateFileSystemEntries(rootPath).Where(entry => !IsEmptyPart(entry)).ToList();
+        if (root.StoreId is not null && entries.TrueForAll(IsOfStorage) && await WasWrittenByAsync(database, root, cancellationToken))
         {
-            if (Directory.Exists(entry))
-            {
-                Directory.Delete(entry, recursive: true);
-            }
-            else
-            {
-                File.Delete(entry);
-            }
+            // Delete store.json and the database last: they are the proof that the other files belong to the interrupted restore.
+            entries.FindAll(Directory.Exists).ForEach(directory => Directory.Delete(directory, recursive: true));
+            File.Delete(Path.Join(rootPath, StorageRoot.IdentityFile));
         }
 
-        // Delete the database last: it is the proof that the other files belong to an interrupted restore.
+        RequireEmpty(rootPath);
         foreach (var suffix in new[] { "-shm", "-wal", "" })
         {
-            File.Delete(database + UnfinishedSuffix + suffix);
+            File.Delete(database + suffix);
         }
     }
 
-    // Entries found on a new file system, or created by a restore before its database.
+    // The store ID is not enough, because the original store has the same one. The restore's random boot number identifies its storage.
+    private static async Task<bool> WasWrittenByAsync(string database, StorageRoot root, CancellationToken cancellationToken)
+    {
+        await using var metadata = new SqliteMetadataStore(
+            new SqliteMetadataOptions { Path = Path.GetDirectoryName(database)!, FileName = Path.GetFileName(database), IsReadOnly = true });
+        return metadata.StoreId == root.StoreId && await metadata.ListBootsAsync(node: 0, cancellationToken) is [var boot] && boot.Boot == root.HighestBoot;
+    }
+
+    // Entries found on a new file system, or created by a restore before it claims the storage.
     private static bool IsEmptyPart(string path)
-        => Path.GetFileName(path) is "lost+found" or LockFile
+        => Path.GetFileName(path) is "lost+found" or StorageRoot.LockFileName or StorageRoot.NextIdentityFile
             || (Path.GetFileName(path) is "packs" or ".tmp" or ".multipart" && !Directory.EnumerateFileSystemEntries(path).Any());
 
-    private static bool IsOfStorage(string path)
-        => Path.GetFileName(path) is "packs" or ".tmp" or ".multipart" or "store.json" or "store.json.next" or LockFile or [_, _];
+    private static bool IsOfStorage(string path) => Path.GetFileName(path) switch
+    {
+        "packs" or ".tmp" or ".multipart" or StorageRoot.IdentityFile => true,
+        [_, _] => Directory.Exists(path) && Directory.EnumerateFiles(path, "*", SearchOption.AllDirectories).All(file => BlobId.TryParse(Path.GetFileName(file), out _)),
+        _ => false,
+    };
 }

@@ -32,24 +32,22 @@ internal sealed class MarkedRestorePlace : RestorePlace
             throw new StartException(ExitCodes.Usage, "Cannot restore directly into a cluster. Restore to a standalone server, then copy its buckets with bleepstore import.");
         }
 
+        // Check the storage first. Otherwise a rejected restore would leave an empty database that has the store ID of the existing data.
+        await RequireEmptyStorageAsync(options.Storage, environment, cancellationToken);
         var metadata = await MetadataPlace.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
         StoragePlace? place = null;
         try
         {
             await RequireRestoredAsync(metadata, options.Metadata.Place, cancellationToken);
-            if (metadata.StoreId != storeId || !(await metadata.ListBootsAsync(node: 0, cancellationToken)).IsEmpty)
+            if (metadata.StoreId != storeId || !(await metadata.ListBootsAsync(node: 0, cancellationToken)).IsEmpty
+                || !(await metadata.ListAccountsAsync(after: null, limit: 1, cancellationToken)).IsEmpty)
             {
                 throw new StartException(
                     ExitCodes.StoreUnavailable, $"A store already exists at {options.Metadata.Place}. Restore to an empty location, or remove the existing store.");
             }
 
-            place = await StoragePlace.TakeAsync(options.Storage, environment, cancellationToken);
-            if (place.StoreId is not null)
-            {
-                throw new StartException(ExitCodes.StoreUnavailable, $"{place.Name} already belongs to a store. Configure an empty storage location.");
-            }
-
             var mark = await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = Restoring, RootHighestBoot = 0 }, cancellationToken);
+            place = await StoragePlace.TakeAsync(options.Storage, environment, cancellationToken);
             await place.ClaimAsync(storeId, await BeginBootAsync(metadata, highestBoot, cancellationToken), cancellationToken);
             return new MarkedRestorePlace(metadata, place.Open(), mark);
         }
@@ -76,4 +74,22 @@ internal sealed class MarkedRestorePlace : RestorePlace
     /// <inheritdoc/>
     public override async Task FinishAsync()
         => await Metadata.ExecuteAsync(new MarkBootSwept { Time = TimeProvider.System.GetUtcNow(), Node = Restoring, Boot = _mark }, CancellationToken.None);
+
+    private static async Task RequireEmptyStorageAsync(StorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (options.Backend == StorageBackend.Local)
+        {
+            DiskRestorePlace.RequireEmpty(options.Place);
+            return;
+        }
+
+        await using var place = await StoragePlace.TakeAsync(options, environment, cancellationToken);
+        await using var storage = place.Open();
+        if (place.StoreId is not null || await storage.ListAsync(cancellationToken).AnyAsync(cancellationToken))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"{place.Name} is not empty: it contains a store or an interrupted restore. Configure empty metadata and storage locations.");
+        }
+    }
 }

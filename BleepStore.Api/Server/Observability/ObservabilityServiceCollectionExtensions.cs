@@ -61,6 +61,7 @@ internal static class ObservabilityServiceCollectionExtensions
         services.AddSingleton<ProcessInstruments>();
         services.AddSingleton<StoreGauges>();
         services.AddSingleton<IntegrityGauges>();
+        services.AddSingleton<BackupGauges>();
         services.TryAddSingleton<LifecycleCounts>();
         services.AddSingleton<LifecycleGauges>();
         services.AddSingleton<EventGauges>();
@@ -72,6 +73,7 @@ internal static class ObservabilityServiceCollectionExtensions
             // Nothing depends on these services, so resolve them here to register their instruments.
             _ = provider.GetRequiredService<ProcessInstruments>();
             _ = provider.GetRequiredService<IntegrityGauges>();
+            _ = provider.GetRequiredService<BackupGauges>();
             _ = provider.GetRequiredService<LifecycleGauges>();
             _ = provider.GetRequiredService<EventGauges>();
             return ActivatorUtilities.CreateInstance<MetricsEndpoint>(provider);

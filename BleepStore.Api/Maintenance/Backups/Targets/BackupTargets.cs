@@ -1,31 +1,27 @@
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
-/// <summary>Opens what a target's name says: <c>s3://bucket/prefix</c>, or a folder.</summary>
+/// <summary>Opens a backup target by name: <c>s3://bucket/prefix</c> or a folder.</summary>
 internal static class BackupTargets
 {
-    /// <summary>True for what is kept by an S3 server.</summary>
     public static bool IsS3(string name) => name.StartsWith(S3Target.Scheme, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Opens a target. Nothing is written yet, and nobody is asked.</summary>
-    /// <param name="name">The name.</param>
-    /// <param name="access">Who asks an S3 server; only called for one, which loads the AWS SDK.</param>
-    /// <exception cref="BackupTargetException">The name cannot be one of a target.</exception>
+    /// <summary>Opens a target without performing any I/O on it.</summary>
+    /// <param name="access">Provides the S3 connection settings. Called only for S3 targets, because it loads the AWS SDK.</param>
+    /// <exception cref="BackupTargetException">The name is invalid.</exception>
     public static IBackupTarget Open(string name, Func<S3Access> access)
-    {
-        if (IsS3(name))
-        {
-            return new S3Target(name, access());
-        }
+        => IsS3(name) ? new S3Target(name, access()) : new FolderTarget(Normalize(name));
 
-        return name.Length > 0 && !name.Contains("://", StringComparison.Ordinal)
-            ? new FolderTarget(name)
-            : throw new BackupTargetException($"{name} is no target: it has to be a folder or s3://BUCKET/PREFIX.");
-    }
+    /// <summary>Returns the name without a trailing slash, as an absolute path if it is a folder.</summary>
+    /// <exception cref="BackupTargetException">The name is invalid.</exception>
+    public static string Normalize(string name)
+        => IsS3(name) ? S3Target.Scheme + name[S3Target.Scheme.Length..].TrimEnd('/')
+            : IsValid(name) ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(name))
+            : throw new BackupTargetException($"Invalid backup target '{name}'. Specify a folder or s3://BUCKET/PREFIX.");
 
-    /// <summary>Refuses a folder that is the store's own, or lies in it or around it.</summary>
-    /// <param name="name">The target's name.</param>
-    /// <param name="directories">Directories whose files are the store's alone.</param>
-    /// <exception cref="BackupTargetException">It is.</exception>
+    public static bool IsValid(string name) => IsS3(name) || (name.Length > 0 && !name.Contains("://", StringComparison.Ordinal));
+
+    /// <summary>Rejects a folder that contains, or is inside, one of the store's directories.</summary>
+    /// <exception cref="BackupTargetException">The folders overlap.</exception>
     public static void RequireApart(string name, params IEnumerable<string> directories)
     {
         if (IsS3(name))
@@ -33,13 +29,13 @@ internal static class BackupTargets
             return;
         }
 
-        var target = WithSlash(name);
+        var target = WithSlash(Normalize(name));
         foreach (var directory in directories)
         {
             var own = WithSlash(directory);
             if (target.StartsWith(own, StringComparison.Ordinal) || own.StartsWith(target, StringComparison.Ordinal))
             {
-                throw new BackupTargetException($"{Path.GetFullPath(name)} and the store's own directory {Path.GetFullPath(directory)} lie in one another: name another folder.");
+                throw new BackupTargetException($"{Path.GetFullPath(name)} overlaps the storage directory {Path.GetFullPath(directory)}. Use another folder.");
             }
         }
     }

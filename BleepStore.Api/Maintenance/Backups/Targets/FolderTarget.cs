@@ -4,8 +4,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
 /// <summary>
-/// A folder of this machine. A file is written under a temporary name, synced, renamed, and its directory synced, so that whatever is there under
-/// its name is whole. A sync that fails is an error of the backup alone: the server goes on.
+/// A backup target in a local folder. Files are written under a temporary name, synced and renamed, so a partial file is never visible. A failed
+/// fsync fails the backup but does not stop the server.
 /// </summary>
 internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 {
@@ -14,8 +14,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
     private readonly PhysicalFileSystem _files;
     private readonly string _root;
 
-    /// <summary>The folder is made when the first file is written.</summary>
-    /// <param name="path">Its path.</param>
+    /// <summary>Opens the target. The folder is created by the first write.</summary>
     public FolderTarget(string path)
     {
         _root = Path.GetFullPath(path);
@@ -24,13 +23,17 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
     public string Name => _root;
 
-    public ValueTask RemoveUnfinishedAsync(CancellationToken cancellationToken)
-        => Guard("looked through", _root, () =>
+    public ValueTask RemoveUnfinishedAsync(Func<string, bool> isOwn, CancellationToken cancellationToken)
+        => Guard("cleaned up", _root, () =>
         {
-            foreach (var file in Directory.Exists(_root) ? Directory.EnumerateFiles(_root, "*" + TemporarySuffix, SearchOption.AllDirectories) : [])
+            var search = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 2, AttributesToSkip = FileAttributes.ReparsePoint };
+            foreach (var file in Directory.Exists(_root) ? Directory.EnumerateFiles(_root, "*" + TemporarySuffix, search) : [])
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                File.Delete(file);
+                if (isOwn(Path.GetRelativePath(_root, file)[..^TemporarySuffix.Length].Replace(Path.DirectorySeparatorChar, '/')))
+                {
+                    File.Delete(file);
+                }
             }
 
             return ValueTask.CompletedTask;
@@ -45,7 +48,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
         {
             var directory = Path.GetDirectoryName(path)!;
             _files.CreateDirectory(directory);
-            // What a killed backup left here.
+            // An interrupted write may have left this file behind.
             _files.Delete(temporary);
             try
             {
@@ -94,7 +97,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
     {
         cancellationToken.ThrowIfCancellationRequested();
         var path = PathOf(name);
-        return Guard("removed", path, () =>
+        return Guard("deleted", path, () =>
         {
             var directory = Path.GetDirectoryName(path)!;
             if (!Directory.Exists(directory) || !_files.Delete(path))
@@ -107,7 +110,8 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
                 names.Sync();
             }
 
-            if (!_files.List(directory).Any())
+            // Top-level folders stay because another process may be about to write to them.
+            if (name.AsSpan().Count('/') > 1 && !_files.List(directory).Any())
             {
                 Directory.Delete(directory);
             }
@@ -118,7 +122,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>Lets the caller of a failed sync have the exception.</summary>
+    /// <summary>Does nothing, so that a failed fsync surfaces as an exception.</summary>
     void IFatalErrors.End(Exception exception)
     {
     }
@@ -151,7 +155,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 
     private string PathOf(string name) => Path.Join(_root, name);
 
-    private static T Guard<T>(string done, string path, Func<T> work)
+    private static T Guard<T>(string action, string path, Func<T> work)
     {
         try
         {
@@ -159,7 +163,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new BackupTargetException($"{path} cannot be {done}: {e.Message}", e);
+            throw new BackupTargetException($"{path} cannot be {action}: {e.Message}", e);
         }
     }
 }

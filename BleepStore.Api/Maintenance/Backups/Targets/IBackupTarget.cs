@@ -1,41 +1,36 @@
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
 /// <summary>
-/// A place that backups are written to: files by name, each written once as a whole. Names are relative, of lower-case letters, digits, <c>-</c>,
-/// <c>.</c> and <c>/</c>. All members are thread safe.
+/// Stores backup files. Names are relative and consist of lowercase letters, digits, <c>-</c>, <c>.</c> and <c>/</c>. All members are thread-safe
+/// and throw <see cref="BackupTargetException"/> on I/O errors.
 /// </summary>
 internal interface IBackupTarget : IAsyncDisposable
 {
-    /// <summary>How people name it: a path, or <c>s3://bucket/prefix</c>.</summary>
+    /// <summary>The display name: a path or <c>s3://bucket/prefix</c>.</summary>
     string Name { get; }
 
-    /// <summary>The bucket and key that a file has where the target is an S3 server; null elsewhere.</summary>
+    /// <summary>Returns the bucket and key of a file in an S3 target, or null for other targets.</summary>
     (string Bucket, string Key)? ObjectOf(string name) => null;
 
-    /// <summary>Removes what writes left that were killed. Only while nobody else writes.</summary>
-    ValueTask RemoveUnfinishedAsync(CancellationToken cancellationToken) => ValueTask.CompletedTask;
+    /// <summary>Deletes the temporary files of interrupted writes. The caller must hold the target's lock.</summary>
+    /// <param name="isOwn">Selects files by the name they would have had.</param>
+    ValueTask RemoveUnfinishedAsync(Func<string, bool> isOwn, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
-    /// <summary>Writes a file, whole and durable on return, in place of one of that name. Nothing is left of a write that failed.</summary>
-    /// <exception cref="BackupTargetException">It cannot be written.</exception>
+    /// <summary>Atomically creates or replaces a file. It is durable on return.</summary>
     ValueTask WriteAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken);
 
-    /// <summary>Reads bytes of a file from an offset; the answer is how many there were, fewer than asked for only at its end. Null when it is absent.</summary>
-    /// <exception cref="BackupTargetException">It cannot be read.</exception>
+    /// <summary>Fills the buffer, stopping early only at the end of the file. Returns the byte count, or null if the file does not exist.</summary>
     ValueTask<int?> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellationToken);
 
-    /// <summary>All files whose name begins with a folder, in the order of their names.</summary>
-    /// <exception cref="BackupTargetException">They cannot be listed.</exception>
+    /// <summary>Lists a folder recursively, in name order.</summary>
     IAsyncEnumerable<BackupFile> ListAsync(string folder, CancellationToken cancellationToken);
 
-    /// <summary>Removes a file; an absent one is success.</summary>
-    /// <exception cref="BackupTargetException">It cannot be removed.</exception>
+    /// <summary>Deletes a file if it exists.</summary>
     ValueTask DeleteAsync(string name, CancellationToken cancellationToken);
 }
 
-/// <summary>A file of a backup.</summary>
-/// <param name="Name">Its name at the target.</param>
-/// <param name="Length">Its bytes.</param>
+/// <summary>The name and size of a file in a backup target.</summary>
 internal readonly record struct BackupFile(string Name, long Length);
 
-/// <summary>Says in one sentence why a backup cannot be written or read.</summary>
+/// <summary>A backup or restore cannot proceed. The message is written for the operator.</summary>
 internal sealed class BackupTargetException(string message, Exception? innerException = null) : IOException(message, innerException);

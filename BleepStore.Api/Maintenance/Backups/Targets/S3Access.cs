@@ -5,35 +5,30 @@ using Amazon.S3;
 
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
-/// <summary>Where an S3 server is and who asks it.</summary>
-/// <param name="EndpointUrl">URL of the server; null for AWS.</param>
-/// <param name="Region">The region that signatures name.</param>
-/// <param name="AccessKey">Null where none is known.</param>
-/// <param name="SecretKey">Its secret.</param>
-/// <param name="SessionToken">What temporary keys need beside it.</param>
+/// <summary>The endpoint and credentials for an S3 server.</summary>
+/// <param name="EndpointUrl">The server URL, or null for AWS.</param>
+/// <param name="Region">The signing region.</param>
+/// <param name="AccessKey">Null if no credentials were found.</param>
 internal sealed record S3Access(string? EndpointUrl, string? Region, string? AccessKey, string? SecretKey, string? SessionToken)
 {
     private const string DefaultProfile = "default";
     private const string DefaultRegion = "us-east-1";
 
-    /// <summary>Keys that are renewed in time, as profiles can have them; null for those that stand here.</summary>
+    /// <summary>Self-refreshing credentials from a profile, or null to use the static keys.</summary>
     public AWSCredentials? Renewed { get; init; }
 
     /// <summary>
-    /// Reads the variables and files that the AWS CLI reads, in its order: what was asked for, variables, the profile. The metadata service of cloud machines
-    /// is not asked.
+    /// Resolves the settings in the same order as the AWS CLI: explicit arguments, environment variables, then the profile. The instance metadata
+    /// service is not queried.
     /// </summary>
-    /// <param name="endpointUrl">What the command line or a request says; null for nothing.</param>
-    /// <param name="region">The same of the region.</param>
-    /// <param name="environment">The variables.</param>
-    /// <param name="service">Which service of AWS it is, as the names of variables have it.</param>
+    /// <param name="service">The service suffix of <c>AWS_ENDPOINT_URL_*</c>.</param>
     public static S3Access Read(string? endpointUrl, string? region, IReadOnlyDictionary<string, string> environment, string service = "S3")
     {
         var name = Find(environment, "AWS_PROFILE") ?? Find(environment, "AWS_DEFAULT_PROFILE");
         new CredentialProfileStoreChain(Find(environment, "AWS_SHARED_CREDENTIALS_FILE")).TryGetProfile(name ?? DefaultProfile, out var profile);
         if (name is not null && profile is null)
         {
-            throw new BackupTargetException($"AWS_PROFILE names the profile {name}, which the AWS configuration files do not have.");
+            throw new BackupTargetException($"The profile {name} from AWS_PROFILE was not found in the AWS configuration files.");
         }
 
         var access = new S3Access(
@@ -52,28 +47,26 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, string? Acc
         return access with { AccessKey = keys.AccessKey, SecretKey = keys.SecretKey, SessionToken = keys.UseToken ? keys.Token : null, Renewed = found };
     }
 
-    /// <summary>A client of the server; nobody is asked yet.</summary>
-    /// <param name="timeout">How long a request may take.</param>
-    /// <param name="retries">How often the client repeats one.</param>
-    /// <param name="usePathStyle">True for buckets in the path, not in the host's name; null for so where the server is not AWS.</param>
-    /// <exception cref="BackupTargetException">There are no keys, or the endpoint is no URL.</exception>
+    /// <summary>Creates a client without sending a request.</summary>
+    /// <param name="usePathStyle">Null to use path-style addressing for every server except AWS.</param>
+    /// <exception cref="BackupTargetException">There are no credentials, or the endpoint is invalid.</exception>
     public AmazonS3Client Connect(TimeSpan timeout, int retries, bool? usePathStyle = null)
     {
         return new AmazonS3Client(GetCredentials("S3"), ConfigurationOf(timeout, retries, usePathStyle));
     }
 
-    /// <summary>The keys as the SDK wants them.</summary>
-    /// <param name="service">What they are for, as people name it.</param>
-    /// <exception cref="BackupTargetException">There are none.</exception>
+    /// <summary>Returns the credentials for the SDK.</summary>
+    /// <param name="service">The service name for the error message.</param>
+    /// <exception cref="BackupTargetException">There are no credentials.</exception>
     public AWSCredentials GetCredentials(string service)
         => AccessKey is null || SecretKey is null
-            ? throw new BackupTargetException($"There are no keys for {service}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE.")
+            ? throw new BackupTargetException($"No credentials were found for {service}. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE.")
             : Renewed ?? (SessionToken is { } token ? new SessionAWSCredentials(AccessKey, SecretKey, token) : new BasicAWSCredentials(AccessKey, SecretKey));
 
-    /// <summary>Names no secret.</summary>
+    /// <summary>Omits the secrets.</summary>
     public override string ToString() => $"{AccessKey} at {EndpointUrl ?? "AWS"}";
 
-    // Everything is said here, so that the SDK looks for nothing elsewhere.
+    // Set everything explicitly so that the SDK does not search for defaults.
     private AmazonS3Config ConfigurationOf(TimeSpan timeout, int retries, bool? usePathStyle)
     {
         var region = Region ?? DefaultRegion;
@@ -84,7 +77,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, string? Acc
             IgnoreConfiguredEndpointUrls = true,
             Timeout = timeout,
             MaxErrorRetry = retries,
-            // What other servers than AWS do not know.
+            // Many S3-compatible servers do not support the newer checksums.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
             ForcePathStyle = usePathStyle ?? EndpointUrl is not null,
@@ -97,7 +90,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, string? Acc
 
         if (!Uri.TryCreate(EndpointUrl, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https"))
         {
-            throw new BackupTargetException($"{EndpointUrl} is no URL of an S3 server, such as https://s3.example.com.");
+            throw new BackupTargetException($"{EndpointUrl} is not a valid S3 endpoint. Use a URL such as https://s3.example.com.");
         }
 
         configuration.ServiceURL = EndpointUrl;

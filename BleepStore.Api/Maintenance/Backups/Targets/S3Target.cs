@@ -7,10 +7,9 @@ using Amazon.S3.Model;
 
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
-/// <summary>A bucket of any S3 server, or what lies below a prefix in it. A file is one PUT, which S3 keeps whole or not at all.</summary>
+/// <summary>A backup target in a bucket or prefix of any S3 server. Each file is one atomic PUT.</summary>
 internal sealed class S3Target : IBackupTarget
 {
-    /// <summary>How targets of this kind begin.</summary>
     public const string Scheme = "s3://";
 
     private const int Retries = 5;
@@ -21,10 +20,9 @@ internal sealed class S3Target : IBackupTarget
     private readonly string _bucket;
     private readonly string _prefix;
 
-    /// <summary>Connects to nothing yet.</summary>
+    /// <summary>Creates the client without sending a request.</summary>
     /// <param name="url"><c>s3://bucket/prefix</c>.</param>
-    /// <param name="access">Where the server is and who asks.</param>
-    /// <exception cref="BackupTargetException">The URL names no bucket, or there are no keys.</exception>
+    /// <exception cref="BackupTargetException">The URL has no bucket, or there are no credentials.</exception>
     public S3Target(string url, S3Access access)
     {
         var path = url[Scheme.Length..].TrimEnd('/');
@@ -32,7 +30,7 @@ internal sealed class S3Target : IBackupTarget
         (_bucket, _prefix) = slash < 0 ? (path, "") : (path[..slash], path[(slash + 1)..] + "/");
         if (_bucket.Length == 0)
         {
-            throw new BackupTargetException($"{url} names no bucket: it has to be s3://BUCKET or s3://BUCKET/PREFIX.");
+            throw new BackupTargetException($"{url} has no bucket name. Use s3://BUCKET or s3://BUCKET/PREFIX.");
         }
 
         Name = url.TrimEnd('/');
@@ -54,7 +52,7 @@ internal sealed class S3Target : IBackupTarget
                 InputStream = body,
                 AutoCloseStream = false,
                 UseChunkEncoding = false,
-#pragma warning disable CA5351 // S3 takes it as a checksum, and every server knows it.
+#pragma warning disable CA5351 // Content-MD5 is the only checksum that every S3 server supports.
                 MD5Digest = Convert.ToBase64String(MD5.HashData(content.Span)),
 #pragma warning restore CA5351
             };
@@ -66,10 +64,10 @@ internal sealed class S3Target : IBackupTarget
         {
             try
             {
-                using var answer = await _client.GetObjectAsync(
+                using var response = await _client.GetObjectAsync(
                     new GetObjectRequest { BucketName = _bucket, Key = _prefix + name, ByteRange = new ByteRange(offset, offset + buffer.Length - 1) },
                     cancellationToken);
-                return await answer.ResponseStream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellationToken);
+                return await response.ResponseStream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellationToken);
             }
             catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
             {
@@ -99,7 +97,7 @@ internal sealed class S3Target : IBackupTarget
     }
 
     public async ValueTask DeleteAsync(string name, CancellationToken cancellationToken)
-        => await GuardAsync("removed", name, () => _client.DeleteObjectAsync(_bucket, _prefix + name, cancellationToken));
+        => await GuardAsync("deleted", name, () => _client.DeleteObjectAsync(_bucket, _prefix + name, cancellationToken));
 
     public ValueTask DisposeAsync()
     {
@@ -107,7 +105,7 @@ internal sealed class S3Target : IBackupTarget
         return ValueTask.CompletedTask;
     }
 
-    private async Task<T> GuardAsync<T>(string done, string name, Func<Task<T>> work)
+    private async Task<T> GuardAsync<T>(string action, string name, Func<Task<T>> work)
     {
         try
         {
@@ -115,15 +113,16 @@ internal sealed class S3Target : IBackupTarget
         }
         catch (AmazonS3Exception e)
         {
-            throw new BackupTargetException($"{Name}/{name} cannot be {done}: {e.ErrorCode}: {e.Message}", e);
+            throw new BackupTargetException($"{Name}/{name} cannot be {action}: {e.ErrorCode}: {e.Message}", e);
         }
-        catch (Exception e) when (e is AmazonClientException or HttpRequestException or IOException)
+        catch (Exception e) when (e is AmazonClientException or AmazonServiceException or HttpRequestException or IOException or TimeoutException
+            or OperationCanceledException { InnerException: TimeoutException })
         {
-            throw new BackupTargetException($"{Name}/{name} cannot be {done}: {(e.InnerException ?? e).Message}", e);
+            throw new BackupTargetException($"{Name}/{name} cannot be {action}: {(e.InnerException ?? e).Message}", e);
         }
     }
 
-    /// <summary>Bytes in memory as the stream that the SDK wants, without a copy of them; it reads them again when it repeats a request.</summary>
+    /// <summary>Exposes memory as a stream without copying it. It is seekable so that the SDK can retry.</summary>
     private sealed class ReadOnlyContent(ReadOnlyMemory<byte> content) : Stream
     {
         private int _position;

@@ -1,0 +1,48 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>A blob that a snapshot references.</summary>
+/// <param name="Key">
+/// Identifies the data in packs. It is a hash of the blob ID, length, ETag and encryption salt, because a store that was rolled back under an
+/// earlier release may have used one blob ID for different objects. In format 1 it is the blob ID.
+/// </param>
+/// <param name="Length">The size in bytes; for encrypted data, the size of the ciphertext.</param>
+/// <param name="Md5">The expected digest in hex, which exposes a repeated blob ID in format 1. Empty if there is nothing to compare.</param>
+internal readonly record struct BackupBlob(UInt128 Key, BlobId Id, long Length, string Md5)
+{
+    /// <summary>The offset and length of each piece that the blob is split into.</summary>
+    public IEnumerable<(long Offset, int Length)> Ranges
+    {
+        get
+        {
+            for (var offset = 0L; offset == 0 || offset < Length; offset += BackupPack.DataSize)
+            {
+                yield return (offset, (int)Math.Min(BackupPack.DataSize, Length - offset));
+            }
+        }
+    }
+
+    public static IEnumerable<BackupBlob> AllOf(SnapshotRow row, int format)
+        => row.Segments.Where(segment => segment.Kind == SegmentKind.Blob).Select(segment => Of(row, segment, format));
+
+    public static BackupBlob Of(SnapshotRow row, Segment segment, int format)
+    {
+        var blob = BlobWriter.ToBlob(segment);
+        var eTag = row.Record is PartRecord part ? part.ETag : ((ObjectRecord)row.Record).ETag;
+        if (format == 1)
+        {
+            var isMd5 = row.Segments is [{ KeySalt.IsEmpty: true }] && eTag.Length == 2 * MD5.HashSizeInBytes;
+            return new BackupBlob(blob.Id.Value, blob.Id, blob.Length, isMd5 ? eTag : "");
+        }
+
+        var identity = Encoding.UTF8.GetBytes($"{blob.Id} {blob.Length} {eTag} {Convert.ToHexStringLower(segment.KeySalt.Span)}");
+        return new BackupBlob(BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(identity)), blob.Id, blob.Length, Md5: "");
+    }
+}

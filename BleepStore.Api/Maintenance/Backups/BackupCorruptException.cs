@@ -1,0 +1,10 @@
+using BleepStore.Api.Maintenance.Integrity;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>A manifest or metadata chunk is missing or corrupt, so its snapshot cannot be restored.</summary>
+internal sealed class BackupCorruptException(string file)
+    : IOException($"Backup file {file} is missing or corrupt. Run bleepstore backup verify, then choose an intact snapshot with --snapshot.")
+{
+    public Finding Finding { get; } = new(FindingKind.RecordInconsistent, Place.Nowhere, $"{file} is missing or corrupt");
+}

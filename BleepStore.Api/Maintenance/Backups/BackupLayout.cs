@@ -1,0 +1,58 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>The file names in a backup target. Files with any other name are never read, replaced or deleted.</summary>
+/// <remarks>
+/// <code>
+/// backup.json                    the store ID
+/// snapshots/{run}.json           <see cref="SnapshotManifest"/>, written last
+/// snapshots/{run}.blobs          format 1 only; ignored, and deleted with its snapshot
+/// metadata/{run}/{number}        <see cref="MetadataChunk"/>
+/// packs/{run}/{number}           <see cref="BackupPack"/>
+/// packs/{run}/{number}.corrupt   marks a pack whose data failed verification
+/// locks/{time}.{host}.{pid}.{id} <see cref="BackupLock"/>
+/// </code>
+/// </remarks>
+internal static partial class BackupLayout
+{
+    public const string IdentityFile = "backup.json";
+    public const string Snapshots = "snapshots";
+    public const string Metadata = "metadata";
+    public const string Packs = "packs";
+    public const string Locks = "locks";
+    public const string CorruptSuffix = ".corrupt";
+
+    private const string RunFormat = "yyyy-MM-dd't'HH-mm-ss-fff'z'";
+    private const string RunPattern = "[0-9]{4}-[0-9]{2}-[0-9]{2}t[0-9]{2}-[0-9]{2}-[0-9]{2}-[0-9]{3}z";
+
+    [GeneratedRegex(
+        @"^(snapshots/" + RunPattern + @"\.(json|blobs)"
+        + "|metadata/" + RunPattern + "/[0-9a-f]{8}"
+        + "|packs/" + RunPattern + @"/([0-9a-f]{8}|[0-9a-f]{32})(\.corrupt)?"
+        + "|locks/" + RunPattern + @"\.[0-9a-f]{16}\.[0-9]{1,9}\.[0-9a-f]{16})\z",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: Timeout.Infinite)]
+    private static partial Regex BackupFileName { get; }
+
+    public static bool IsBackupFile(string name) => BackupFileName.IsMatch(name);
+
+    public static string ManifestOf(string run) => $"{Snapshots}/{run}.json";
+
+    /// <summary>Returns a run name that sorts after <paramref name="latest"/>, even if the clock went backward.</summary>
+    public static string NewRun(DateTimeOffset now, string? latest = null)
+    {
+        var earliest = latest is null ? null : TimeOf(latest)?.AddMilliseconds(1);
+        return (earliest > now ? earliest.Value : now).UtcDateTime.ToString(RunFormat, CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Parses a run name. Returns null if it is invalid.</summary>
+    public static DateTimeOffset? TimeOf(string run)
+        => DateTimeOffset.TryParseExact(run, RunFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null;
+
+    /// <summary>Returns the run that wrote a backup file.</summary>
+    public static string RunOf(string file) => file.Split('/', '.')[1];
+
+    public static bool IsNewerThan(string file, string run) => string.CompareOrdinal(RunOf(file), run) > 0;
+}

@@ -1,0 +1,143 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Api.Maintenance.Backups.Targets;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>An exclusive lease on a backup target. It keeps a prune from deleting data that a concurrent backup is about to reference.</summary>
+/// <remarks>
+/// Each contender writes its own file and then checks for other files, so the target needs no conditional writes. A stale lock is deleted, which
+/// its holder notices in <see cref="EnsureHeldAsync"/>. The file starts out empty so that a full disk can still be pruned.
+/// </remarks>
+internal sealed class BackupLock(BackupRepository repository, TimeProvider time) : IAsyncDisposable
+{
+    private static readonly TimeSpan RenewInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
+    private static readonly string Host = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Environment.MachineName)), 0, 8);
+
+    // The process ID is not enough for this process's own locks: a release can fail, and a restarted container gets the same ID.
+    private static readonly ConcurrentDictionary<string, bool> HeldByThisProcess = [];
+
+    private readonly CancellationTokenSource _released = new();
+    private readonly string _file
+        = $"{BackupLayout.Locks}/{BackupLayout.NewRun(time.GetUtcNow())}.{Host}.{Environment.ProcessId}.{RandomNumberGenerator.GetHexString(16, lowercase: true)}";
+
+    private Task _renewal = Task.CompletedTask;
+
+    /// <summary>Takes the lock and renews it until it is disposed.</summary>
+    /// <exception cref="BackupTargetException">Another backup or prune holds the lock.</exception>
+    public async Task AcquireAsync(CancellationToken cancellationToken)
+    {
+        HeldByThisProcess[_file] = true;
+        string? holder;
+        while ((holder = await FindHolderAsync(cancellationToken)) is null)
+        {
+            await repository.Target.WriteAsync(_file, ReadOnlyMemory<byte>.Empty, cancellationToken);
+            if (await FindHolderAsync(cancellationToken) is null)
+            {
+                _renewal = RenewAsync(_released.Token);
+                return;
+            }
+
+            // Two contenders arrived together. A random backoff lets one of them win.
+            await repository.Target.DeleteAsync(_file, cancellationToken);
+            await Task.Delay(RandomNumberGenerator.GetInt32(50, 500), cancellationToken);
+        }
+
+        throw new BackupTargetException(
+            $"Another backup or prune is running on {repository.Target.Name} ({holder}). Try again when it has finished. "
+            + $"If it crashed on another host, its lock expires within {Lifetime.TotalMinutes} minutes.");
+    }
+
+    /// <summary>Call before committing a snapshot or deleting a file.</summary>
+    /// <exception cref="BackupTargetException">The lock was removed.</exception>
+    public async Task EnsureHeldAsync(CancellationToken cancellationToken)
+    {
+        if (await FindRenewalTimeAsync(_file, cancellationToken) is null)
+        {
+            throw new BackupTargetException($"Lost the lock on {repository.Target.Name}: it expired, or the target was unmounted. Run the command again.");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _released.CancelAsync();
+        await _renewal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _released.Dispose();
+        using var timeout = new CancellationTokenSource(ReleaseTimeout);
+        try
+        {
+            if (HeldByThisProcess.TryRemove(_file, out _))
+            {
+                await repository.Target.DeleteAsync(_file, timeout.Token);
+            }
+        }
+        catch (Exception e) when (e is BackupTargetException or OperationCanceledException)
+        {
+            // The next run removes the file as stale.
+        }
+    }
+
+    private async Task RenewAsync(CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(RenewInterval, time);
+        while (await timer.WaitForNextTickAsync(cancellationToken))
+        {
+            try
+            {
+                await EnsureHeldAsync(cancellationToken);
+                await repository.Target.WriteAsync(_file, Encoding.ASCII.GetBytes(BackupLayout.NewRun(time.GetUtcNow())), cancellationToken);
+            }
+            catch (BackupTargetException)
+            {
+                // Retry at the next tick. The run finds out by itself if the lock is gone.
+            }
+        }
+    }
+
+    private async Task<string?> FindHolderAsync(CancellationToken cancellationToken)
+    {
+        await foreach (var (file, _) in repository.ListAsync(BackupLayout.Locks, cancellationToken).Where(file => file.Name != _file))
+        {
+            if (!HasExited(file) && await FindRenewalTimeAsync(file, cancellationToken) > time.GetUtcNow() - Lifetime)
+            {
+                return file;
+            }
+
+            await repository.Target.DeleteAsync(file, cancellationToken);
+        }
+
+        return null;
+    }
+
+    private async Task<DateTimeOffset?> FindRenewalTimeAsync(string file, CancellationToken cancellationToken)
+    {
+        var content = new byte[64];
+        return await repository.Target.ReadAsync(file, 0, content, cancellationToken) is { } length
+            ? BackupLayout.TimeOf(Encoding.ASCII.GetString(content, 0, length)) ?? BackupLayout.TimeOf(BackupLayout.RunOf(file))
+            : null;
+    }
+
+    private static bool HasExited(string file)
+    {
+        var fields = file.Split('.');
+        if (fields[1] != Host)
+        {
+            return false;
+        }
+
+        try
+        {
+            using var process = Process.GetProcessById(int.Parse(fields[2], CultureInfo.InvariantCulture));
+            return process.Id == Environment.ProcessId && !HeldByThisProcess.ContainsKey(file);
+        }
+        catch (ArgumentException)
+        {
+            return true;
+        }
+    }
+}

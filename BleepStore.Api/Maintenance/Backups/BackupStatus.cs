@@ -1,0 +1,75 @@
+using BleepStore.Api.Maintenance.Backups.Targets;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>Tracks backup age and failures for <c>/health</c> and <c>/metrics</c>. Thread-safe.</summary>
+internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : IHealthCondition
+{
+    private static readonly TimeSpan Slack = TimeSpan.FromMinutes(5);
+
+    private readonly Lock _lock = new();
+    private volatile State _state = new();
+
+    public string Name => "backup";
+
+    /// <summary>The point in time of the latest complete snapshot, if known.</summary>
+    public DateTimeOffset? LastSuccess => _state.LastSuccess;
+
+    public bool HasFailed => _state is { HasFailed: true } or { IsTargetDown: true };
+
+    public long Failures => _state.Failures;
+
+    /// <summary>True if runs to a target count. A one-off backup elsewhere must not hide a failing schedule.</summary>
+    public bool Tracks(string target)
+        => !options.IsScheduled || (BackupTargets.IsValid(options.Target) && BackupTargets.Normalize(options.Target) == BackupTargets.Normalize(target));
+
+    /// <summary>Records the outcome of a run.</summary>
+    /// <param name="snapshot">The snapshot it wrote, if any.</param>
+    public void RecordRun(SnapshotManifest? snapshot, bool hasFailed) => Update(state => state with
+    {
+        LastSuccess = snapshot is { Damaged: 0 } ? snapshot.TakenAt : state.LastSuccess,
+        LastRunAt = time.GetUtcNow(),
+        HasFailed = hasFailed,
+        IsTargetDown = false,
+        Failures = state.Failures + (hasFailed ? 1 : 0),
+    });
+
+    /// <summary>Records a snapshot found in the target, such as one written before a restart or by another server.</summary>
+    public void RecordExisting(SnapshotManifest snapshot) => Update(state => state with
+    {
+        LastSuccess = snapshot.Damaged == 0 ? snapshot.TakenAt : state.LastSuccess,
+        HasFailed = snapshot.TakenAt <= state.LastRunAt ? state.HasFailed : snapshot.Damaged > 0,
+        IsTargetDown = false,
+    });
+
+    /// <summary>Records that the schedule could not read the target.</summary>
+    public void RecordTargetDown() => Update(state => state with { IsTargetDown = true, Failures = state.Failures + 1 });
+
+    /// <summary>Records whether this server runs the schedule. A former leader stops reporting, because its information goes stale.</summary>
+    public void SetLeader(bool isLeader) => Update(state
+        => isLeader ? state with { LeaderSince = state.LeaderSince ?? time.GetUtcNow() } : new State(Failures: state.Failures));
+
+    public string? FindProblem()
+    {
+        var state = _state;
+        if (HasFailed)
+        {
+            return "The last backup failed or found corrupt data, or the backup target is unavailable. See the server log.";
+        }
+
+        return state.LeaderSince is { } since && time.GetUtcNow() - (state.LastSuccess ?? since) > (2 * options.Interval) + Slack
+            ? "No backup has completed for more than twice backup.interval. See GET /admin/backup."
+            : null;
+    }
+
+    private void Update(Func<State, State> change)
+    {
+        lock (_lock)
+        {
+            _state = change(_state);
+        }
+    }
+
+    private sealed record State(
+        DateTimeOffset? LastSuccess = null, DateTimeOffset? LastRunAt = null, DateTimeOffset? LeaderSince = null, bool HasFailed = false, bool IsTargetDown = false, long Failures = 0);
+}

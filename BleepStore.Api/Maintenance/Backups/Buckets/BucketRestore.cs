@@ -1,0 +1,147 @@
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Rules.Acl;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Maintenance.Backups.Buckets;
+
+/// <summary>Options for a bucket restore.</summary>
+/// <param name="Snapshot">A selector for <see cref="BackupRepository.SelectSnapshotAsync"/>.</param>
+/// <param name="ToBucket">The destination, or null for the original bucket.</param>
+/// <param name="Overwrite">True to replace current objects whose content differs from the snapshot.</param>
+internal sealed record BucketRestoreSettings(
+    string Bucket, string Prefix = "", string? Snapshot = null, string? ToBucket = null, bool Overwrite = false, bool IsDryRun = false);
+
+/// <summary>
+/// Restores one bucket or prefix into a running store. Each version is committed by its own conditional command, so clients can keep writing
+/// and an interrupted restore can simply be repeated.
+/// </summary>
+internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, ObjectReader reader, RestoreKeys keys, TimeProvider time)
+{
+    private const int LargeObjectBytes = 1 << 20;
+    private const int ConcurrentSmallKeys = 32;
+    private const int ConcurrentLargeKeys = 3;
+
+    private readonly RestorePlanner _planner = new(metadata, reader);
+
+    public async Task RunAsync(IBackupTarget target, BucketRestoreSettings settings, BucketRestoreReport report, CheckRun progress, CancellationToken cancellationToken)
+    {
+        progress.Begin("metadata");
+        var repository = new BackupRepository(target);
+        var manifest = await repository.ReadManifestAsync(await repository.SelectSnapshotAsync(settings.Snapshot, cancellationToken), cancellationToken);
+        report.Snapshot = manifest.Name;
+        if (settings.Snapshot is null && await Timelines.FindWarningAsync(repository, manifest, cancellationToken) is { } warning)
+        {
+            report.AddNote(warning);
+        }
+
+        var source = await SnapshotBucket.GetAsync(repository, manifest, settings.Bucket, cancellationToken);
+        if (settings.Prefix.Length > 0 && !await source.ReadAsync(settings.Prefix, cancellationToken).AnyAsync(cancellationToken))
+        {
+            throw new BackupTargetException($"Snapshot {manifest.Name} has no objects with that prefix in {settings.Bucket}. Check the prefix, or choose another snapshot.");
+        }
+
+        using var catalog = new PackCatalog(repository);
+        await catalog.LoadAsync(cancellationToken);
+        var destination = await new RestoreDestination(metadata, time).PrepareAsync(source.Record, settings, report, cancellationToken);
+        var context = new Context(source, catalog, destination, settings, report, progress);
+
+        progress.Begin("objects");
+        await foreach (var batch in source.ReadAsync(settings.Prefix, cancellationToken))
+        {
+            // Each key in flight buffers one piece of up to 16 MiB.
+            foreach (var group in batch.GroupBy(version => version.Record.Key).GroupBy(key => key.Any(version => version.Record.Size > LargeObjectBytes)))
+            {
+                await Parallel.ForEachAsync(
+                    group,
+                    new ParallelOptions { MaxDegreeOfParallelism = group.Key ? ConcurrentLargeKeys : ConcurrentSmallKeys, CancellationToken = cancellationToken },
+                    (versions, token) => RestoreKeyAsync(context, versions, token));
+            }
+        }
+    }
+
+    private async ValueTask RestoreKeyAsync(Context context, IEnumerable<SnapshotVersion> versions, CancellationToken cancellationToken)
+    {
+        foreach (var version in versions)
+        {
+            context.Progress.CountRecord();
+            try
+            {
+                await RestoreVersionAsync(context, version, cancellationToken);
+            }
+            catch (InvalidDataException e)
+            {
+                var place = new Place(context.Settings.Bucket, version.Record.Key, version.Record.VersionId);
+                context.Progress.Report(new Finding(FindingKind.BlobUnreadable, place, $"not restored: {e.Message}"));
+            }
+        }
+    }
+
+    private async Task RestoreVersionAsync(Context context, SnapshotVersion version, CancellationToken cancellationToken)
+    {
+        var (steps, isConflict) = await _planner.PlanAsync(context.Destination, version, context.Settings.Overwrite, cancellationToken);
+        if (steps.Count > 0 && await TryWriteAsync(context, version, steps, cancellationToken))
+        {
+            context.Report.AddRestored(version.Record.Size);
+        }
+        else if (steps.Count > 0)
+        {
+            isConflict = true;
+        }
+        else if (!isConflict)
+        {
+            context.Report.AddUnchanged();
+        }
+
+        if (isConflict)
+        {
+            context.Report.AddConflict(version.Record.Key);
+        }
+    }
+
+    /// <summary>Returns false if a client changed the key in the meantime.</summary>
+    private async Task<bool> TryWriteAsync(Context context, SnapshotVersion version, List<RestoreStep> steps, CancellationToken cancellationToken)
+    {
+        var (record, format) = (version.Record, context.Source.Manifest.Format);
+        if (version.Parts.Count != record.PartCount || version.Parts.Append(version.Row).Any(row => SnapshotCheck.FindLost(row, format, context.Catalog.Contains).Any()))
+        {
+            throw new InvalidDataException("the data is missing or corrupt in the backup");
+        }
+
+        record = record with { Encryption = await keys.ImportAsync(record.Encryption, context.Source, context.Settings.IsDryRun, cancellationToken) };
+        if (context is not { Settings.IsDryRun: false, Destination: { } bucket })
+        {
+            return true;
+        }
+
+        if (bucket.OwnerId != context.Source.Record.OwnerId || await metadata.FindAccountAsync(record.Acl.OwnerId, cancellationToken) is null)
+        {
+            record = record with { Acl = CannedAcl.Private(bucket.OwnerId) };
+        }
+
+        var writer = new VersionWriter(metadata, blobs, context.Catalog, format, bucket, time);
+        foreach (var step in steps)
+        {
+            var outcome = await writer.WriteAsync(version with { Record = record }, step, cancellationToken);
+            if (outcome.Status == WriteStatus.ObjectChanged)
+            {
+                return false;
+            }
+
+            if (!outcome.IsDone)
+            {
+                throw new BackupTargetException($"A client changed bucket {bucket.Name} or aborted an upload during the restore ({outcome.Status}). Run the restore again.");
+            }
+
+            context.Progress.CountBytes(record.Size);
+        }
+
+        return true;
+    }
+
+    private sealed record Context(
+        SnapshotBucket Source, PackCatalog Catalog, BucketRecord? Destination, BucketRestoreSettings Settings, BucketRestoreReport Report, CheckRun Progress);
+}

@@ -1,0 +1,50 @@
+using System.Collections.Concurrent;
+using BleepStore.Api.Maintenance.Integrity;
+
+namespace BleepStore.Api.Maintenance.Backups.Buckets;
+
+/// <summary>What a bucket restore has done so far, or would do in a dry run. The counts are object versions.</summary>
+/// <param name="Unchanged">Versions that the store already has.</param>
+/// <param name="Conflicts">Versions that were skipped because the store has different data under their key.</param>
+/// <param name="ConflictKeys">The keys of the first <see cref="CheckRun.MaxKept"/> conflicts.</param>
+internal sealed record BucketRestoreResult(bool DryRun, long Restored, long RestoredBytes, long Unchanged, long Conflicts, string[] ConflictKeys, string[] Notes)
+{
+    /// <summary>Identifies the line in <c>--json</c> output.</summary>
+    public string Type { get; init; } = "result";
+}
+
+/// <summary>Collects the results of a bucket restore. Thread-safe.</summary>
+internal sealed class BucketRestoreReport(string target, bool isDryRun)
+{
+    private readonly ConcurrentQueue<string> _conflictKeys = [];
+    private readonly ConcurrentQueue<string> _notes = [];
+    private long _restored;
+    private long _restoredBytes;
+    private long _unchanged;
+    private long _conflicts;
+
+    public string Target => target;
+
+    /// <summary>Null until the snapshot has been selected.</summary>
+    public string? Snapshot { get; set; }
+
+    public void AddNote(string note) => _notes.Enqueue(note);
+
+    public void AddUnchanged() => Interlocked.Increment(ref _unchanged);
+
+    public void AddRestored(long bytes)
+    {
+        Interlocked.Increment(ref _restored);
+        Interlocked.Add(ref _restoredBytes, bytes);
+    }
+
+    public void AddConflict(string key)
+    {
+        if (Interlocked.Increment(ref _conflicts) <= CheckRun.MaxKept)
+        {
+            _conflictKeys.Enqueue(key);
+        }
+    }
+
+    public BucketRestoreResult ToResult() => new(isDryRun, _restored, _restoredBytes, _unchanged, _conflicts, [.. _conflictKeys], [.. _notes]);
+}

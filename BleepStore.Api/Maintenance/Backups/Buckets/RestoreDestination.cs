@@ -1,0 +1,69 @@
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Rules.Configurations;
+using BleepStore.Api.Rules.Policies;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Maintenance.Backups.Buckets;
+
+/// <summary>Validates or creates the bucket to restore into. The settings of an existing bucket are never changed.</summary>
+internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider time)
+{
+    /// <summary>Returns the destination bucket, or null if it does not exist and this is a dry run.</summary>
+    /// <exception cref="BackupTargetException">The bucket cannot receive the objects. Nothing was changed.</exception>
+    public async Task<BucketRecord?> PrepareAsync(BucketRecord source, BucketRestoreSettings settings, BucketRestoreReport report, CancellationToken cancellationToken)
+    {
+        var name = settings.ToBucket ?? source.Name;
+        if (await metadata.FindBucketAsync(name, cancellationToken) is null)
+        {
+            await CreateAsync(source, name, settings.IsDryRun, report, cancellationToken);
+        }
+
+        if (await metadata.FindBucketAsync(name, cancellationToken) is not { } bucket)
+        {
+            return settings.IsDryRun ? null : throw new BackupTargetException($"Bucket {name} was deleted during the restore.");
+        }
+
+        if (bucket.OwnerId != source.OwnerId && settings.ToBucket is null)
+        {
+            throw new BackupTargetException($"Bucket {name} now belongs to another account. To give that account the objects, pass --to-bucket {name}.");
+        }
+
+        var feature = source.ObjectLockEnabled && !bucket.ObjectLockEnabled ? "Object Lock"
+            : source.Versioning != VersioningState.Unversioned && bucket.Versioning == VersioningState.Unversioned ? "versioning"
+            : null;
+        if (feature is not null)
+        {
+            throw new BackupTargetException($"The bucket in the snapshot uses {feature}, but {name} does not. Enable it, or restore into a new bucket with --to-bucket.");
+        }
+
+        if (bucket.Configurations.ContainsKey(LifecycleConfiguration.Document.Name))
+        {
+            report.AddNote($"Bucket {name} has lifecycle rules. Restored objects keep their age and may expire immediately.");
+        }
+
+        return bucket;
+    }
+
+    private async Task CreateAsync(BucketRecord source, string name, bool isDryRun, BucketRestoreReport report, CancellationToken cancellationToken)
+    {
+        if (await metadata.FindAccountAsync(source.OwnerId, cancellationToken) is null)
+        {
+            throw new BackupTargetException($"The account that owned {source.Name} does not exist in this store. Create a bucket and pass it with --to-bucket.");
+        }
+
+        // Lifecycle rules could expire the objects as they arrive. The other settings refer to the original bucket.
+        string[] omitted = name == source.Name
+            ? [LifecycleConfiguration.Document.Name]
+            : [LifecycleConfiguration.Document.Name, BucketAccess.PolicyName, NotificationConfiguration.Document.Name, LoggingConfiguration.Document.Name];
+        if (!isDryRun)
+        {
+            var bucket = source with { Name = name, Configurations = source.Configurations.RemoveRange(omitted) };
+            await metadata.ExecuteAsync(new CreateBucket { Time = time.GetUtcNow(), Bucket = bucket }, cancellationToken);
+        }
+
+        var without = string.Join(", ", omitted.Where(source.Configurations.ContainsKey));
+        report.AddNote($"{(isDryRun ? "Would create" : "Created")} bucket {name}{(without.Length > 0 ? $" without these settings: {without}" : "")}.");
+    }
+}

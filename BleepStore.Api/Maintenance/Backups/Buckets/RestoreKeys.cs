@@ -1,0 +1,57 @@
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Rules.Encryption;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Maintenance.Backups.Buckets;
+
+/// <summary>Makes sure that this store can decrypt a restored object.</summary>
+internal sealed class RestoreKeys(ObjectKeys keys, StoreKeys storeKeys, RootKey rootKey)
+{
+    /// <summary>Returns the encryption record to store. A data key that another store wrapped is rewrapped with this store's key.</summary>
+    /// <exception cref="InvalidDataException">The required root key or KMS key is unavailable.</exception>
+    public async Task<EncryptionRecord?> ImportAsync(EncryptionRecord? record, SnapshotBucket source, bool isDryRun, CancellationToken cancellationToken)
+    {
+        if (record is null or { Mode: EncryptionMode.SseC } || await CanOpenAsync(record, cancellationToken))
+        {
+            return record;
+        }
+
+        var purpose = KeyEnvelope.PurposeOf(record.Mode, record.KeyId, record.Context);
+        var dataKey = source.StoreKeys
+            .Select(key => KeyEnvelope.TryUnwrap(Unwrap(key, source.Manifest), record.WrappedKey.Span, purpose))
+            .FirstOrDefault(key => key is not null)
+            ?? throw new InvalidDataException("its encryption key is unavailable; add the original key to encryption.kms.keys");
+        if (isDryRun)
+        {
+            return record;
+        }
+
+        var (id, storeKey) = await storeKeys.GetCurrentAsync(cancellationToken);
+        var keyId = record.Mode == EncryptionMode.SseS3 ? id : record.KeyId;
+        return record with { KeyId = keyId, WrappedKey = KeyEnvelope.Wrap(storeKey, dataKey, KeyEnvelope.PurposeOf(record.Mode, keyId, record.Context)) };
+    }
+
+    private async Task<bool> CanOpenAsync(EncryptionRecord record, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await keys.FindOwnAsync(record, cancellationToken) is not null;
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    private byte[] Unwrap(StoreKeyRecord key, SnapshotManifest manifest)
+    {
+        try
+        {
+            return (manifest.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : rootKey).Unwrap(key.WrappedKey.Span, StoreKeys.ContextOf(key.Id));
+        }
+        catch (RootKeyException e)
+        {
+            throw new InvalidDataException($"its encryption key is unavailable; it needs the root key {manifest.RootKeyId} or its original KMS key", e);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Backups.Buckets;
+
+/// <summary>One write of a bucket restore.</summary>
+/// <param name="Order">The order of the version to insert or repair.</param>
+/// <param name="LatestOrder">See <see cref="RestoreVersion.LatestOrder"/>.</param>
+internal readonly record struct RestoreStep(RestoreMode Mode, long Order, long? LatestOrder);
+
+/// <summary>Compares a version in a snapshot with the live key and decides what to write.</summary>
+internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader)
+{
+    /// <summary>Returns the writes, and whether different data in the store prevents the version from being fully restored.</summary>
+    /// <param name="bucket">The destination, or null if a dry run would create it.</param>
+    public async Task<(List<RestoreStep> Steps, bool IsConflict)> PlanAsync(
+        BucketRecord? bucket, SnapshotVersion source, bool overwrite, CancellationToken cancellationToken)
+    {
+        var version = source.Record;
+        if (bucket is null || await metadata.FindLatestVersionAsync(bucket.BucketId, version.Key, cancellationToken) is not { } latest)
+        {
+            return ([new RestoreStep(RestoreMode.Original, version.Order, LatestOrder: null)], false);
+        }
+
+        var steps = new List<RestoreStep>();
+        var existing = await metadata.FindVersionAsync(bucket.BucketId, version.Key, version.VersionId, cancellationToken);
+        if (existing is null && version.Order > latest.Order)
+        {
+            // A delete marker must not hide an object that was undeleted after the snapshot.
+            return version.IsDeleteMarker && !latest.IsDeleteMarker ? ([], true) : ([new RestoreStep(RestoreMode.Original, version.Order, latest.Order)], false);
+        }
+
+        if (existing is null)
+        {
+            steps.Add(new RestoreStep(RestoreMode.Original, version.Order, latest.Order));
+        }
+
+        var wasCurrent = source.Row.Kind == SnapshotRowKind.CurrentObject;
+        foreach (var copy in new[] { existing, wasCurrent ? latest : null }.OfType<ObjectRecord>().DistinctBy(copy => copy.Order))
+        {
+            if (HasSameContent(copy, version) && await IsCorruptAsync(copy, cancellationToken))
+            {
+                steps.Add(new RestoreStep(RestoreMode.Repair, copy.Order, latest.Order));
+            }
+        }
+
+        if (!wasCurrent || HasSameContent(latest, version))
+        {
+            return (steps, !wasCurrent && existing is not null && !HasSameContent(existing, version));
+        }
+
+        // Unless versioning is enabled, a new version also replaces the null version, which may be behind a delete marker.
+        var replacesData = !latest.IsDeleteMarker
+            || (bucket.Versioning != VersioningState.Enabled
+                && await metadata.FindVersionAsync(bucket.BucketId, version.Key, ObjectRecord.NullVersion, cancellationToken) is { IsDeleteMarker: false });
+        return replacesData && !overwrite ? (steps, true) : ([.. steps, new RestoreStep(RestoreMode.NewVersion, version.Order, latest.Order)], false);
+    }
+
+    private static bool HasSameContent(ObjectRecord x, ObjectRecord y) => (x.IsDeleteMarker, x.ETag, x.Size) == (y.IsDeleteMarker, y.ETag, y.Size);
+
+    // A version that is deleted during the read also looks corrupt. The repair command then finds it gone and does nothing.
+    private async Task<bool> IsCorruptAsync(ObjectRecord version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await foreach (var (segment, _, _) in reader.SegmentsAsync(version, 0, version.Size, cancellationToken))
+            {
+                await using var content = await reader.OpenStoredAsync(segment, 0, BlobWriter.ToBlob(segment).Length, cancellationToken);
+                await content.CopyToAsync(Stream.Null, cancellationToken);
+            }
+
+            return false;
+        }
+        catch (Exception e) when (e is BlobCorruptException or InvalidDataException)
+        {
+            return true;
+        }
+    }
+}

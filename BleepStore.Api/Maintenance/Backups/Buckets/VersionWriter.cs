@@ -1,0 +1,107 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Api.Rules.Encryption;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+
+namespace BleepStore.Api.Maintenance.Backups.Buckets;
+
+/// <summary>
+/// Copies one version from a backup into a live bucket. Blobs and uploads get new IDs, because the originals may still be in use or be queued
+/// for garbage collection. Encrypted data is copied as ciphertext.
+/// </summary>
+internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, PackCatalog catalog, int format, BucketRecord bucket, TimeProvider time)
+{
+    /// <summary>Writes the data and commits the version.</summary>
+    /// <exception cref="InvalidDataException">The data is missing or corrupt in the backup. The key is unchanged.</exception>
+    public async Task<WriteOutcome> WriteAsync(SnapshotVersion source, RestoreStep step, CancellationToken cancellationToken)
+    {
+        var version = source.Record with { Order = step.Order };
+        if (version.UploadId is not null)
+        {
+            return await WriteMultipartAsync(version, source.Parts, step, cancellationToken);
+        }
+
+        var becomesCurrent = step.Mode == RestoreMode.NewVersion || step.LatestOrder is null || step.Order >= step.LatestOrder;
+        var content = await CopyAsync(source.Row, version.Key, becomesCurrent, cancellationToken);
+        var command = CreateCommand(version with { Segments = content.Segments }, step) with { InlineBody = content.InlineBody };
+        return await blobs.CommitAsync(metadata, command, content, cancellationToken);
+    }
+
+    // The parts are staged in an ordinary upload. After a crash, it expires like any other abandoned upload.
+    private async Task<WriteOutcome> WriteMultipartAsync(ObjectRecord version, List<SnapshotRow> rows, RestoreStep step, CancellationToken cancellationToken)
+    {
+        var upload = new UploadRecord
+        {
+            UploadId = Operations.Uploads.CreateMultipartUpload.NewUploadId(time.GetUtcNow()),
+            BucketId = bucket.BucketId,
+            Key = version.Key,
+            InitiatorId = version.Acl.OwnerId,
+            Acl = version.Acl,
+            Encryption = version.Encryption,
+        };
+        var outcome = await metadata.ExecuteAsync(new CreateUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, Upload = upload }, cancellationToken);
+        try
+        {
+            var parts = ImmutableArray.CreateBuilder<PartRecord>();
+            foreach (var row in rows.TakeWhile(_ => outcome.IsDone))
+            {
+                var content = await CopyAsync(row, version.Key, isCurrentObject: false, cancellationToken);
+                parts.Add((PartRecord)row.Record with { UploadId = upload.UploadId, Segments = content.Segments, Encryption = version.Encryption });
+                var put = new PutPart
+                {
+                    Time = time.GetUtcNow(),
+                    Bucket = bucket.Name,
+                    BucketId = bucket.BucketId,
+                    Key = version.Key,
+                    Part = parts[^1],
+                    InlineBody = content.InlineBody,
+                };
+                outcome = await blobs.CommitAsync(metadata, put, content, cancellationToken);
+            }
+
+            var command = CreateCommand(version with { UploadId = upload.UploadId }, step) with { Parts = parts.ToImmutable() };
+            return outcome.IsDone ? await metadata.ExecuteAsync(command, cancellationToken) : outcome;
+        }
+        finally
+        {
+            // This has no effect if the upload was completed.
+            await metadata.ExecuteAsync(
+                new AbortUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Key = version.Key, UploadId = upload.UploadId },
+                CancellationToken.None);
+        }
+    }
+
+    private async Task<WrittenContent> CopyAsync(SnapshotRow row, string key, bool isCurrentObject, CancellationToken cancellationToken)
+    {
+        if (row.Segments is not [var segment])
+        {
+            return row.Segments.IsEmpty ? WrittenContent.Empty : throw new InvalidDataException("it has several segments, which only a full restore supports");
+        }
+
+        var stored = BlobWriter.ToBlob(segment);
+        await using Stream content = segment.Kind == SegmentKind.Inline
+            ? new MemoryStream(InlineBody.Open(stored.Id, row.InlineBody, stored.Length).ToArray())
+            : new BackupBlobStream(catalog, BackupBlob.Of(row, segment, format));
+
+        // A gateway may name a blob after its key only if the blob is the current object in plaintext.
+        var isPlain = segment.KeySalt.IsEmpty;
+        var written = await blobs.WriteAsync(bucket.Name, key, content, stored.Length, isPart: !(isCurrentObject && isPlain), dataKey: null, cancellationToken);
+        return isPlain
+            ? written
+            : written with { Segments = [.. written.Segments.Select(copy => copy with { Length = segment.Length, KeySalt = DataKey.PinBlobId(segment.KeySalt, stored.Id) })] };
+    }
+
+    private RestoreVersion CreateCommand(ObjectRecord version, RestoreStep step) => new()
+    {
+        Time = time.GetUtcNow(),
+        Bucket = bucket,
+        Version = version,
+        Mode = step.Mode,
+        LatestOrder = step.LatestOrder,
+        VersionSalt = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))),
+    };
+}

@@ -1,0 +1,45 @@
+using BleepStore.Api.Maintenance.Integrity;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>Checks the snapshot that an incremental backup builds on, and reports what the target has lost since it was written.</summary>
+/// <param name="manifest">The previous snapshot of the timeline, or null if there is none.</param>
+internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? manifest)
+{
+    private long _lost;
+
+    /// <summary>The parent's chunks by hash. Rewriting a corrupt chunk under the same name repairs every snapshot that shares it.</summary>
+    public Dictionary<string, (MetadataChunk Chunk, bool IsIntact)> Chunks { get; } = [];
+
+    public async Task LoadAsync(CancellationToken cancellationToken)
+    {
+        if (manifest is null)
+        {
+            return;
+        }
+
+        foreach (var chunk in manifest.Metadata)
+        {
+            var rows = await catalog.Repository.FindChunkAsync(chunk, cancellationToken);
+            Chunks[chunk.Hash] = (chunk, rows is not null);
+            _lost += rows?.Sum(row => SnapshotCheck.FindLost(row, manifest.Format, catalog.Contains).Count()) ?? 1;
+        }
+    }
+
+    /// <summary>Reports the losses after the backup has copied again what the store still has.</summary>
+    public async Task ReportAsync(CheckRun progress, CancellationToken cancellationToken)
+    {
+        if (manifest is null || _lost <= manifest.Damaged)
+        {
+            return;
+        }
+
+        var before = progress.Tally().Damaged;
+        await SnapshotCheck.RunAsync(catalog.Repository, manifest, catalog.Contains, progress.Report, cancellationToken);
+        if (_lost - (progress.Tally().Damaged - before) is > 0 and var repaired)
+        {
+            var detail = $"{repaired} blobs or metadata chunks of snapshot {manifest.Name} were missing or corrupt in the target and were copied again";
+            progress.Report(new Finding(FindingKind.BlobMissing, Place.Nowhere, detail, IsRepaired: true));
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using BleepStore.Api.Maintenance.Backups.Targets;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>Selects the snapshots to prune.</summary>
+/// <param name="Keep">The number of complete snapshots to keep in each timeline.</param>
+/// <param name="Timeline">The only timeline to prune, or null for all.</param>
+/// <param name="MergeTimelines">True to treat all snapshots as one timeline.</param>
+internal sealed record RetentionPolicy(int Keep, string? Timeline = null, bool MergeTimelines = false);
+
+/// <summary>
+/// Decides which snapshots can be removed and which files the remaining snapshots need, without changing the target. A snapshot is removed only
+/// if enough newer snapshots are complete: their metadata is intact and all their blobs are present.
+/// </summary>
+internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
+{
+    private readonly Dictionary<(MetadataChunk, int Format), bool> _completeChunks = [];
+    private byte[]? _buffer;
+
+    public List<string> Removed { get; } = [];
+
+    /// <summary>Snapshots that are kept but cannot be fully restored.</summary>
+    public List<string> Incomplete { get; } = [];
+
+    /// <summary>The incomplete snapshots that were complete when they were written.</summary>
+    public List<string> Corrupt { get; } = [];
+
+    public HashSet<string> NeededChunks { get; } = [];
+
+    public BackupBlobSet NeededBlobs { get; } = new();
+
+    /// <summary>False if a kept snapshot has unreadable metadata, so that no file can be proven unused.</summary>
+    public bool KnowsAllReferences { get; private set; } = true;
+
+    public int TimelineCount { get; private set; }
+
+    /// <summary>Builds the plan for the given snapshots, which are ordered oldest first.</summary>
+    public async Task BuildAsync(IReadOnlyList<string> names, RetentionPolicy policy, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(policy.Keep, 1, nameof(policy));
+        foreach (var timeline in await GroupAsync(names, policy, cancellationToken))
+        {
+            TimelineCount++;
+            var oldest = timeline.First();
+            var wanted = policy.Timeline is null || policy.Timeline == timeline.Key ? policy.Keep : int.MaxValue;
+            foreach (var name in timeline.Reverse())
+            {
+                if (wanted == 0)
+                {
+                    Removed.Add(name);
+                    continue;
+                }
+
+                var manifest = await catalog.Repository.FindManifestAsync(name, cancellationToken);
+                KnowsAllReferences &= manifest is not null;
+                if (manifest is not null && await KeepAsync(manifest, cancellationToken)
+                    && (wanted > 1 || name == oldest || await VerifyNewDataAsync(manifest, oldest, cancellationToken)))
+                {
+                    wanted--;
+                    continue;
+                }
+
+                Incomplete.Add(name);
+                if (manifest is not { Damaged: > 0 })
+                {
+                    Corrupt.Add(name);
+                }
+            }
+        }
+    }
+
+    public void Dispose() => NeededBlobs.Dispose();
+
+    private async Task<ILookup<string, string>> GroupAsync(IReadOnlyList<string> names, RetentionPolicy policy, CancellationToken cancellationToken)
+    {
+        var (timelines, stores) = (new Dictionary<string, string>(), new HashSet<string>());
+        await foreach (var manifest in catalog.Repository.ReadManifestsAsync(cancellationToken))
+        {
+            timelines[manifest.Name] = policy.MergeTimelines ? Timelines.First : manifest.Timeline;
+            stores.Add(manifest.StoreId);
+        }
+
+        if (stores.Count > 1)
+        {
+            throw new BackupTargetException($"Cannot prune {catalog.Repository.Target.Name} because it contains snapshots of several stores. Give each store its own target.");
+        }
+
+        // A corrupt manifest has no known timeline, so it expires with the latest one.
+        var latest = names.Select(name => timelines.GetValueOrDefault(name)).LastOrDefault(timeline => timeline is not null) ?? Timelines.First;
+        return names.ToLookup(name => timelines.GetValueOrDefault(name, latest));
+    }
+
+    /// <summary>Records what a snapshot references. Returns true if all of it is present.</summary>
+    private async Task<bool> KeepAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
+    {
+        foreach (var chunk in manifest.Metadata.Where(chunk => !_completeChunks.ContainsKey((chunk, manifest.Format))))
+        {
+            var rows = await catalog.Repository.FindChunkAsync(chunk, cancellationToken);
+            KnowsAllReferences &= rows is not null;
+            NeededChunks.Add(chunk.File);
+            _completeChunks[(chunk, manifest.Format)] = rows?.Sum(row => SnapshotCheck.FindLost(row, manifest.Format, Keep).Count()) == 0;
+        }
+
+        return manifest.Metadata.All(chunk => _completeChunks[(chunk, manifest.Format)]);
+
+        bool Keep(BackupBlob blob)
+        {
+            NeededBlobs.Add(blob);
+            return catalog.Contains(blob);
+        }
+    }
+
+    /// <summary>
+    /// Reads back the data that the oldest kept snapshot added after the snapshots it replaces. Older packs are skipped because corruption there
+    /// affects the replaced snapshots too.
+    /// </summary>
+    private async Task<bool> VerifyNewDataAsync(SnapshotManifest manifest, string oldest, CancellationToken cancellationToken)
+    {
+        await foreach (var row in catalog.Repository.ReadRowsAsync(manifest.Metadata, cancellationToken))
+        {
+            foreach (var blob in BackupBlob.AllOf(row, manifest.Format))
+            {
+                var packs = blob.Ranges.SelectMany(range => catalog.Find(blob.Key, range)).Select(piece => piece.Pack);
+                foreach (var pack in packs.Where(pack => pack.IsIntact is null && BackupLayout.IsNewerThan(pack.File.Name, oldest)))
+                {
+                    await catalog.VerifyAsync(pack, _buffer ??= new byte[BackupPack.MaxSize], cancellationToken);
+                }
+
+                if (!catalog.Contains(blob))
+                {
+                    return false;
+                }
+            }
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,67 @@
+using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>Finds the files and objects of a snapshot that cannot be restored.</summary>
+internal static class SnapshotCheck
+{
+    /// <summary>Reports every corrupt chunk, corrupt inline body and unavailable blob.</summary>
+    public static async Task RunAsync(
+        BackupRepository repository, SnapshotManifest manifest, Func<BackupBlob, bool> isAvailable, Action<Finding> report, CancellationToken cancellationToken)
+    {
+        var buckets = new Dictionary<long, string>();
+        foreach (var chunk in manifest.Metadata)
+        {
+            if (await repository.FindChunkAsync(chunk, cancellationToken) is not { } rows)
+            {
+                report(CorruptFile(chunk.File, manifest.Name));
+                continue;
+            }
+
+            foreach (var row in rows)
+            {
+                if (row.Record is BucketRecord bucket)
+                {
+                    buckets[bucket.BucketId] = bucket.Name;
+                }
+
+                foreach (var blob in FindLost(row, manifest.Format, isAvailable))
+                {
+                    report(new Finding(FindingKind.BlobMissing, PlaceOf(row, buckets), $"the data is missing or corrupt in snapshot {manifest.Name}", blob));
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns the IDs of the row's segments that cannot be restored.</summary>
+    public static IEnumerable<BlobId> FindLost(SnapshotRow row, int format, Func<BackupBlob, bool> isAvailable)
+        => row.Segments
+            .Where(segment => segment.Kind == SegmentKind.Inline ? !IsInlineIntact(row, segment) : !isAvailable(BackupBlob.Of(row, segment, format)))
+            .Select(segment => new BlobId(segment.BlobId));
+
+    public static bool IsInlineIntact(SnapshotRow row, Segment segment)
+    {
+        try
+        {
+            _ = InlineBody.Open(new BlobId(segment.BlobId), row.InlineBody, BlobWriter.ToBlob(segment).Length);
+            return true;
+        }
+        catch (BlobCorruptException)
+        {
+            return false;
+        }
+    }
+
+    public static Finding CorruptFile(string file, string snapshot)
+        => new(FindingKind.RecordInconsistent, Place.Nowhere, $"{file} is missing or corrupt, so snapshot {snapshot} cannot be restored");
+
+    /// <summary>Identifies the object or part in a row.</summary>
+    public static Place PlaceOf(SnapshotRow row, IReadOnlyDictionary<long, string> buckets)
+        => row.Record is PartRecord part
+            ? new Place(buckets.GetValueOrDefault(row.BucketId), row.Key, VersionId: null, part.UploadId, part.PartNumber)
+            : new Place(buckets.GetValueOrDefault(row.BucketId), (row.Record as ObjectRecord)?.Key, (row.Record as ObjectRecord)?.VersionId);
+}

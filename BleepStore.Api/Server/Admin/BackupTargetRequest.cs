@@ -1,0 +1,32 @@
+using BleepStore.Api.Maintenance.Backups.Targets;
+
+namespace BleepStore.Api.Server.Admin;
+
+/// <summary>The target and credential fields that backup and restore requests share.</summary>
+internal abstract record BackupTargetRequest
+{
+    /// <summary>An absolute folder path on the server, or <c>s3://bucket/prefix</c>.</summary>
+    public required string Target { get; init; }
+
+    /// <summary>The S3 endpoint, or null to use the server's environment.</summary>
+    public string? EndpointUrl { get; init; }
+
+    public string? Region { get; init; }
+
+    /// <summary>The S3 access key, or null to use the server's environment.</summary>
+    public string? AccessKey { get; init; }
+
+    public string? SecretKey { get; init; }
+
+    public string? SessionToken { get; init; }
+
+    /// <summary>Returns <see cref="Target"/> after validating it.</summary>
+    /// <exception cref="AdminException">The target is a relative or malformed path.</exception>
+    public string RequireTarget()
+        => BackupTargets.IsS3(Target) || (Path.IsPathFullyQualified(Target) && !Target.Contains('\0', StringComparison.Ordinal))
+            ? Target
+            : throw new AdminException(AdminAnswer.BadRequest("target must be the absolute path of a folder, or s3://BUCKET/PREFIX."));
+
+    public S3Access ResolveAccess(IReadOnlyDictionary<string, string> environment)
+        => AccessKey is null ? S3Access.Read(EndpointUrl, Region, environment) : new S3Access(EndpointUrl, Region, AccessKey, SecretKey, SessionToken);
+}

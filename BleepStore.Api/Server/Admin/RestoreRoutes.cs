@@ -1,0 +1,76 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Api.Maintenance.Backups.Buckets;
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Wire.Protocol;
+
+namespace BleepStore.Api.Server.Admin;
+
+/// <summary>The body of <c>POST /admin/restore</c>. See <see cref="BucketRestoreSettings"/>.</summary>
+internal sealed record RestoreRequest : BackupTargetRequest
+{
+    public required string Bucket { get; init; }
+
+    public string? Prefix { get; init; }
+
+    public string? Snapshot { get; init; }
+
+    public string? ToBucket { get; init; }
+
+    public bool Overwrite { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary><c>/admin/restore</c>: POST starts a bucket restore, GET returns its status, and DELETE cancels it.</summary>
+internal sealed class RestoreRoutes(BucketRestoreJobs jobs, HostEnvironmentValues environment) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("POST", "/admin/restore", StartAsync),
+        new("GET", "/admin/restore", (_, _) => ValueTask.FromResult(AdminAnswer.Ok(View()))),
+        new("DELETE", "/admin/restore", StopAsync),
+    ];
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
+    private async ValueTask<AdminAnswer> StartAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var body = await request.ReadJsonAsync<RestoreRequest>(cancellationToken);
+        if (!BucketName.IsValid(body.Bucket) || !BucketName.IsValid(body.ToBucket ?? body.Bucket))
+        {
+            return AdminAnswer.BadRequest("bucket and to_bucket must be valid bucket names.");
+        }
+
+        if (body.Snapshot?.Any(char.IsControl) == true)
+        {
+            return AdminAnswer.BadRequest("snapshot must be a snapshot name, a name prefix or a time.");
+        }
+
+        try
+        {
+            var target = BackupTargets.Open(body.RequireTarget(), () => body.ResolveAccess(environment.Variables));
+            return await jobs.TryStartAsync(target, new BucketRestoreSettings(body.Bucket, body.Prefix ?? "", body.Snapshot, body.ToBucket, body.Overwrite, body.DryRun))
+                ? AdminAnswer.Accepted(View())
+                : AdminAnswer.Conflict("A restore is running. Use GET /admin/restore for its status, or DELETE to cancel it.");
+        }
+        catch (BackupTargetException e)
+        {
+            return AdminAnswer.BadRequest(e.Message);
+        }
+    }
+
+    private async ValueTask<AdminAnswer> StopAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        await jobs.Slot.StopAsync();
+        return AdminAnswer.Ok(View());
+    }
+
+    private RestoreView View()
+    {
+        // Read the state first, so that a finished run always comes with its final result.
+        var run = IntegrityRoutes.View(jobs.Slot.Run);
+        return new RestoreView(jobs.Report?.Target, jobs.Report?.Snapshot, run, jobs.Report?.ToResult());
+    }
+
+    internal sealed record RestoreView(string? Target, string? Snapshot, object Restore, BucketRestoreResult? Result);
+}

@@ -1,0 +1,42 @@
+using BleepStore.Api.Maintenance;
+using BleepStore.Api.Maintenance.Backups;
+using BleepStore.Api.Maintenance.Backups.Buckets;
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Server.Admin;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Metadata;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>Registers backups and bucket restores.</summary>
+internal static class BackupRegistration
+{
+    public static void AddBackups(this IServiceCollection services, OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment)
+    {
+        services.AddSingleton(options.Backup);
+        services.AddSingleton(provider
+            => new BackupWork(store.Metadata, store.Storage, provider.GetRequiredService<ReaderRegistry>(), store.RootKey, environment.Time) { Location = LocationOf(options) });
+        services.AddSingleton<Func<IBackupTarget>>(()
+            => OpenTarget(options.Backup.Target ?? "", options, () => S3Access.Read(endpointUrl: null, region: null, environment.Variables)));
+        services.AddSingleton<BackupStatus>();
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<BackupStatus>());
+        services.AddSingleton<BackupJobs>();
+        services.AddHostedService<BackupSchedule>();
+        services.AddSingleton<RestoreKeys>();
+        services.AddSingleton<BucketRestore>();
+        services.AddSingleton<BucketRestoreJobs>();
+        services.AddSingleton<IAdminRoutes, RestoreRoutes>();
+    }
+
+    /// <summary>Returns the value for <see cref="BackupWork.Location"/>. Cluster nodes may each have a different storage path.</summary>
+    public static string LocationOf(BleepStoreOptions options)
+        => options.Cluster is null ? $"{options.Metadata.Place}, {options.Storage.Place}" : "cluster";
+
+    /// <summary>Opens a target to back up to.</summary>
+    /// <exception cref="BackupTargetException">The name is invalid, or the folder overlaps the storage directory.</exception>
+    public static IBackupTarget OpenTarget(string name, BleepStoreOptions options, Func<S3Access> access)
+    {
+        BackupTargets.RequireApart(name, options.Storage.LocalRoot);
+        return BackupTargets.Open(name, access);
+    }
+}

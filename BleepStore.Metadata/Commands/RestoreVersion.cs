@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>How <see cref="RestoreVersion"/> adds a version to its key.</summary>
+internal enum RestoreMode
+{
+    /// <summary>Inserts the version at its original position, with its original ID and timestamp. Removes nothing.</summary>
+    Original,
+
+    /// <summary>Writes it as the current version, like PutObject.</summary>
+    NewVersion,
+
+    /// <summary>Replaces the corrupt data of the existing version with the same order and content. Its lock, tags and ACL are unchanged.</summary>
+    Repair,
+}
+
+/// <summary>Restores one object version or delete marker from a backup into a live bucket. Its blobs must already be durable.</summary>
+internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
+{
+    /// <summary>The destination as the caller saw it. The command fails if its versioning state has changed.</summary>
+    public required BucketRecord Bucket { get; init; }
+
+    public required ObjectRecord Version { get; init; }
+
+    public required RestoreMode Mode { get; init; }
+
+    /// <summary>The order of the key's latest version as the caller saw it, or null if there was none. A concurrent write fails the command.</summary>
+    public required long? LatestOrder { get; init; }
+
+    public ReadOnlyMemory<byte> InlineBody { get; init; }
+
+    /// <summary>The parts of a multipart object, already stored in the open upload <see cref="ObjectRecord.UploadId"/>.</summary>
+    public ImmutableArray<PartRecord> Parts { get; init; } = [];
+
+    public long VersionSalt { get; init; }
+
+    public override int SizeBytes => 1024 + InlineBody.Length + (16 * Parts.Length);
+
+    public override bool IsLarge => Parts.Length >= ManyRows;
+
+    internal override void NameRows(IRowNames rows)
+    {
+        rows.Bucket(Bucket.Name);
+        rows.Object(Bucket.BucketId, Version.Key);
+    }
+
+    public override WriteOutcome Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindBucket(Bucket.Name, Bucket.BucketId) is not { } bucket || bucket.Versioning != Bucket.Versioning)
+        {
+            return new WriteOutcome(WriteStatus.BucketMissing);
+        }
+
+        var current = transaction.FindObject(bucket.BucketId, Version.Key);
+        var existing = current?.Order == Version.Order ? current : transaction.FindVersion(bucket.BucketId, Version.Key, Version.Order);
+        if ((current ?? transaction.FindNewestVersion(bucket.BucketId, Version.Key))?.Order != LatestOrder || !IsAllowed(transaction, current, existing))
+        {
+            return new WriteOutcome(WriteStatus.ObjectChanged);
+        }
+
+        if (Version.UploadId is { } uploadId && !TryCompleteUpload(transaction, uploadId))
+        {
+            return new WriteOutcome(WriteStatus.PartChanged);
+        }
+
+        return WriteOutcome.Of(bucket, Mode switch
+        {
+            RestoreMode.Original => Insert(transaction, current),
+            RestoreMode.Repair => Repair(transaction, existing!, isCurrent: ReferenceEquals(existing, current)),
+            _ => transaction.PutCurrent(bucket, Version, InlineBody, current, VersionSalt, Time),
+        });
+    }
+
+    private bool IsAllowed(IMetadataTransaction transaction, ObjectRecord? current, ObjectRecord? existing) => Mode switch
+    {
+        RestoreMode.Original => existing is null && current?.VersionId != Version.VersionId
+            && transaction.FindVersion(Bucket.BucketId, Version.Key, Version.VersionId) is null,
+        RestoreMode.Repair => existing is not null && existing.ETag == Version.ETag && existing.Size == Version.Size,
+        _ => true,
+    };
+
+    private bool TryCompleteUpload(IMetadataTransaction transaction, string uploadId)
+    {
+        // Clients can see the open upload, so they may have aborted it or replaced a part.
+        if (transaction.FindUpload(Bucket.BucketId, Version.Key, uploadId) is not { } upload
+            || !CompleteUpload.DigestParts(transaction.ListParts(uploadId, after: 0)).AsSpan().SequenceEqual(CompleteUpload.DigestParts(Parts)))
+        {
+            return false;
+        }
+
+        CompleteUpload.WriteManifest(transaction, uploadId, [.. Parts.Select(part => new ManifestPart(part.PartNumber, part.Size))]);
+        transaction.DeleteUpload(upload);
+        return true;
+    }
+
+    private ObjectRecord Insert(IMetadataTransaction transaction, ObjectRecord? current)
+    {
+        // Later writes must sort after this version, even if the source store's clock was ahead.
+        transaction.NextOrder(new DateTimeOffset(Version.Order, TimeSpan.Zero));
+        var isLatest = LatestOrder is null || Version.Order > LatestOrder;
+        var isCurrent = isLatest && !Version.IsDeleteMarker;
+        var objects = isCurrent ? 1 : 0;
+        if (isLatest && current is not null)
+        {
+            transaction.DeleteObject(Bucket.BucketId, current.Key);
+            transaction.PutVersion(Bucket.BucketId, current);
+            objects--;
+        }
+
+        transaction.AddToCounters(Bucket.BucketId, objects, Version.Size);
+        return Put(transaction, Version, isCurrent);
+    }
+
+    private ObjectRecord Repair(IMetadataTransaction transaction, ObjectRecord existing, bool isCurrent)
+    {
+        transaction.DropBytes(existing);
+        return Put(
+            transaction,
+            existing with { Segments = Version.Segments, UploadId = Version.UploadId, PartCount = Version.PartCount, Checksum = Version.Checksum, Encryption = Version.Encryption },
+            isCurrent);
+    }
+
+    private ObjectRecord Put(IMetadataTransaction transaction, ObjectRecord version, bool isCurrent)
+    {
+        if (isCurrent)
+        {
+            transaction.PutObject(Bucket.BucketId, version);
+        }
+        else
+        {
+            transaction.PutVersion(Bucket.BucketId, version);
+        }
+
+        transaction.PutBytes(version.Segments, InlineBody, new BlobOwner(BlobId: 0, Bucket.BucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
+        return version;
+    }
+}

@@ -1,0 +1,87 @@
+using System.Text.Json.Nodes;
+using BleepStore.Api.Maintenance;
+using BleepStore.Api.Maintenance.Backups;
+using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Integrity;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Backups;
+
+/// <summary>Scheduled backups, their monitoring, and long durations.</summary>
+public sealed class BackupScheduleTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_failing_schedule_is_reported_until_its_own_target_works()
+    {
+        using var bed = new BackupBed();
+        await File.WriteAllTextAsync(bed.Target, "not a folder", Token);
+        await using var server = await bed.Source.StartAsync(options => options.Set("backup.target", bed.Target + "/").Set("backup.interval", "1d"));
+        await Patience.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().HasFailed);
+        await server.Services.GetRequiredService<BackupJobs>().Slot.Ended;
+
+        (await bed.Source.RunAsync("backup", bed.Target + "-elsewhere", "--url", server.AdminEndpoint!.ToString())).ExitCode.ShouldBe(0);
+        JsonNode.Parse(await GetAsync(server, "/health"))!["status"]!.ToString().ShouldBe("degraded");
+        (await GetAsync(server, "/metrics")).ShouldContain("\nbleepstore_backup_last_run_failed 1");
+
+        File.Delete(bed.Target);
+        await bed.BackUpAsync(server);
+        JsonNode.Parse(await GetAsync(server, "/health"))!["status"]!.ToString().ShouldBe("ok");
+        (await GetAsync(server, "/metrics")).ShouldContain("\nbleepstore_backup_age_seconds ");
+    }
+
+    [Fact]
+    public async Task The_longest_durations_work_and_a_restart_recovers_the_backup_age()
+    {
+        using var bed = new BackupBed();
+        for (var start = 0; start < 2; start++)
+        {
+            await using var server = await bed.Source.StartAsync(options =>
+            {
+                options.Set("backup.target", bed.Target);
+                foreach (var key in new[] { "backup.interval", "scrub.interval", "server.shutdown_timeout", "limits.upload_lease", "queue.retry_delay" })
+                {
+                    options.Set(key, "36500d");
+                }
+            });
+            await Patience.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().LastSuccess is not null);
+            await CheckBed.PutAsync(server.Client, "a");
+            await server.StopAsync(Token);
+        }
+
+        Directory.GetFiles(Path.Combine(bed.Target, "snapshots")).ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public void Only_the_leader_reports_an_overdue_backup()
+    {
+        var time = new FakeTimeProvider();
+        var status = new BackupStatus(new BackupOptions { Target = "/backups", Interval = TimeSpan.FromDays(60), Keep = 0, Rate = 0 }, time);
+        status.SetLeader(isLeader: true);
+        time.Advance(TimeSpan.FromDays(120));
+        status.FindProblem().ShouldBeNull();
+        time.Advance(TimeSpan.FromHours(1));
+        status.FindProblem().ShouldNotBeNull();
+        status.SetLeader(isLeader: false);
+        status.FindProblem().ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_timeout_beyond_the_timer_limit_expires_on_time()
+    {
+        var time = new ObservedTimeProvider();
+        var wait = time.WaitAsync(new TaskCompletionSource().Task, TimeSpan.FromDays(60), Token);
+        time.Advance(TimeSpan.FromDays(60) - TimeSpan.FromSeconds(1));
+        await Patience.UntilAsync(() => time.WaitingTimers == 1);
+        wait.IsCompleted.ShouldBeFalse();
+        time.Advance(TimeSpan.FromSeconds(1));
+        await Assert.ThrowsAsync<TimeoutException>(() => wait);
+    }
+
+    private static async Task<string> GetAsync(TestServer server, string path)
+    {
+        using var http = server.CreateHttpClient();
+        return await http.GetStringAsync(new Uri(server.Endpoint, path), Token);
+    }
+}
