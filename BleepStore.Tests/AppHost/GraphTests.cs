@@ -17,11 +17,14 @@ namespace BleepStore.Tests.AppHost;
 /// <summary>The default graph, run by Aspire itself with its real server.</summary>
 public sealed class GraphTests
 {
+    // Covers a whole test, which starts several dependent processes in sequence.
+    private static readonly TimeSpan GraphTimeout = 3 * Patience.Limit;
+
     [Fact]
     public async Task An_object_comes_back_as_it_was_put()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(GraphTimeout);
         var data = Directory.CreateTempSubdirectory("bleepstore-graph-");
         try
         {
@@ -61,7 +64,7 @@ public sealed class GraphTests
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(GraphTimeout);
         var data = Directory.CreateTempSubdirectory("bleepstore-graph-");
         try
         {
@@ -114,7 +117,7 @@ public sealed class GraphTests
     public async Task Two_servers_of_the_graph_share_a_store()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(GraphTimeout);
         if (!Directory.Exists("/usr/lib/postgresql"))
             TestRequirement.Missing("There is no /usr/lib/postgresql: install the package postgresql.");
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.BleepStore_AppHost>(
@@ -145,7 +148,7 @@ public sealed class GraphTests
             TestRequirement.Missing("The packages of BleepStore.Emulators/node are not installed: ./test.sh does so.");
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(GraphTimeout);
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.BleepStore_AppHost>(
             ["--no-dashboard", "--profile=clouds", "--s3:port=0", "--admin:port=0"], limit.Token);
         using var log = new GraphLog(builder.Services);

@@ -86,7 +86,7 @@ internal sealed class RabbitMqBroker : IBroker
             ["RABBITMQ_ENABLED_PLUGINS_FILE"] = _data.Join("enabled_plugins"),
             ["RABBITMQ_CONFIG_FILE"] = _data.Join("rabbitmq.conf"),
             ["RABBITMQ_CONF_ENV_FILE"] = _data.Join("none"),
-            ["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] = "-kernel inet_dist_use_interface {127,0,0,1} +S 2:2 +sbwt none +sbwtdcpu none +sbwtdio none",
+            ["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] = "-kernel inet_dist_use_interface {127,0,0,1} +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none",
             ["ERL_CRASH_DUMP"] = _data.Join("crash"),
 
             // Then the script becomes the server, instead of waiting for it.

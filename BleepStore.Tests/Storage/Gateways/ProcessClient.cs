@@ -50,11 +50,11 @@ internal static class ProcessClient
         await ShouldHaveAsync(again, "small", 5000);
 
         // The sweep lists what is there, which nothing else does.
-        while (!server.Log.Tail(200).Contains("Swept ", StringComparison.Ordinal))
+        await Patience.UntilAsync(() =>
         {
             server.HasExited.ShouldBeFalse();
             server.Log.Tail(200).ShouldNotContain("Background sweep failed");
-            await Task.Delay(100, Token);
-        }
+            return server.Log.Tail(200).Contains("Swept ", StringComparison.Ordinal);
+        });
     }
 }
