@@ -77,6 +77,7 @@ public sealed class AccessTableTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Grants))]
+    [Slow]
     public async Task A_grant_opens_its_operations_and_no_other(string permission, string on, string grantee)
     {
         var table = on == "bucket" ? OpenedByBucketGrant : OpenedByObjectGrant;

@@ -297,6 +297,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
+    [Slow]
     public async Task A_sender_that_hardly_sends_is_given_up()
     {
         await using var slow = await S3TestHost.StartAsync(configure: services => services.Configure<KestrelServerOptions>(

@@ -30,6 +30,7 @@ public sealed class ListingTests(ListingTests.Fixture fixture) : IClassFixture<L
 
     [Theory]
     [MemberData(nameof(Pages))]
+    [Slow]
     public async Task Pages_together_hold_what_one_computation_finds(string prefix, string delimiter, int size)
     {
         var expected = Compute(prefix, delimiter).ToList();

@@ -6,6 +6,7 @@ using BleepStore.Tests.Http;
 namespace BleepStore.Tests.Api;
 
 /// <summary>Forged signatures against every operation and every payload form, over the wire: refused, without effect, nothing stored.</summary>
+[Slow]
 public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture) : IClassFixture<SignatureAttackTests.Fixture>
 {
     private const string Garbage = "GARBAGE";

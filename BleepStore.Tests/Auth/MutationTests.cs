@@ -15,6 +15,7 @@ public sealed class MutationTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Slow]
     public async Task A_changed_request_has_no_rights_or_says_the_same(string kind)
     {
         const int seed = 20130524;

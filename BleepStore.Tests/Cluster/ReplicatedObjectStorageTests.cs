@@ -4,6 +4,7 @@ using BleepStore.Tests.Storage;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>Blobs on three machines keep the contract of every backend, and a copy that is damaged or dies is replaced while it is read.</summary>
+[Slow]
 public sealed class ReplicatedObjectStorageTests : ObjectStorageContract
 {
     private const int ManyFrames = (17 * 64 * 1024) + 12_345;
@@ -77,7 +78,6 @@ public sealed class ReplicatedObjectStorageTests : ObjectStorageContract
     }
 
     [Fact]
-    [Slow]
     public async Task Damage_of_every_copy_is_an_error_and_never_wrong_bytes()
     {
         var blob = await Storage.WriteAsync(Address(), new TestSource(ManyFrames), ManyFrames, Token);

@@ -4,6 +4,7 @@ using BleepStore.Tests.Crash.Recording;
 namespace BleepStore.Tests.Crash;
 
 /// <summary>What a loss of power may take and what it may not, case by case.</summary>
+[Slow]
 public sealed class CrashModelTests
 {
     private const ulong RootInode = 1;

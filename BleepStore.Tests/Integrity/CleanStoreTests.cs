@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Integrity;
 
 /// <summary>A check of a sound store finds nothing, changes nothing, and keeps its hands off a store that is in use.</summary>
+[Slow]
 public sealed class CleanStoreTests : IDisposable
 {
     private readonly CheckBed _bed = new();

@@ -10,6 +10,7 @@ using BleepStore.Tests.Hosting;
 namespace BleepStore.Tests.Integrity;
 
 /// <summary>Checks of a running server over its admin API: they find damage, and nothing that writes and deletes in flight explain.</summary>
+[Slow]
 public sealed class LiveCheckTests : IDisposable
 {
     private const string AdminToken = "admin-token-of-the-tests";

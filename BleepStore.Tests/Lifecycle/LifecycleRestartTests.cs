@@ -220,6 +220,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
 }
 
 /// <summary>Restarts of the pass on SQLite.</summary>
+[Slow]
 public sealed class SqliteLifecycleRestartTests : LifecycleRestartTests<SqliteEngine>;
 
 /// <summary>Restarts of the pass in memory.</summary>

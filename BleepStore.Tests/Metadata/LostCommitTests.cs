@@ -11,6 +11,7 @@ namespace BleepStore.Tests.Metadata;
 /// Whatever becomes of commits on their way to a shared database: each write replaces exactly the object that its condition names, what was acknowledged stays, and the bucket's
 /// counters are right.
 /// </summary>
+[Slow]
 public sealed class LostCommitTests
 {
     private const string Bucket = "bucket";

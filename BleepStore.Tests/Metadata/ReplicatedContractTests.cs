@@ -10,7 +10,6 @@ public sealed class ReplicatedBookkeepingTests : BookkeepingContract<ReplicatedE
 public sealed class ReplicatedMultipartTests : MultipartContract<ReplicatedEngine>;
 
 /// <summary>The contract on rows that every machine has.</summary>
-[Slow]
 public sealed class ReplicatedListingTests : ListingContract<ReplicatedEngine>;
 
 /// <summary>The contract on rows that every machine has.</summary>

@@ -8,6 +8,7 @@ namespace BleepStore.Tests.Ownership;
 /// Applies operator mistakes in a seeded random order between writes, undoes each one, and checks that the store and its backup still have every
 /// object that was acknowledged in the history that is kept.
 /// </summary>
+[Slow]
 public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly int[] Sizes = [100, 20_000, 300_000];

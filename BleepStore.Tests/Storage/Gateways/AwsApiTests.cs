@@ -44,6 +44,7 @@ public sealed class AwsPartCopyTests(AwsApiHost fixture) : PartCopyTests(fixture
 public sealed class AwsMultipartTests(AwsApiHost fixture) : MultipartTests(fixture), IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>
+[Slow]
 public sealed class AwsMultipartReadTests(AwsApiHost fixture) : MultipartReadTests(fixture), IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>
@@ -53,4 +54,5 @@ public sealed class AwsIntegrityTests(AwsApiHost fixture) : IntegrityTests(fixtu
 public sealed class AwsEncryptedObjectTests(AwsApiHost fixture) : EncryptedObjectTests(fixture), IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>
+[Slow]
 public sealed class AwsGarbageCollectorTests(AwsApiHost fixture) : GarbageCollectorTests(fixture), IClassFixture<AwsApiHost>;

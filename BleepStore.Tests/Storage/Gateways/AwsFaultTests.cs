@@ -7,6 +7,7 @@ using BleepStore.Tests.Hosting;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>An S3 server that fails.</summary>
+[Slow]
 public sealed class AwsFaultTests(TestServerFixture upstream) : ProviderFaultTests, IClassFixture<TestServerFixture>
 {
     private protected override async ValueTask<Uri> StartAsync()

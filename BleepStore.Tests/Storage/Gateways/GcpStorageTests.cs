@@ -22,6 +22,7 @@ public sealed class GcpStorageTests(GcsFixture server) : ProviderContract, IClas
 }
 
 /// <summary>A Google Cloud Storage that fails.</summary>
+[Slow]
 public sealed class GcpFaultTests(GcsFixture server) : ProviderFaultTests, IClassFixture<GcsFixture>
 {
     private protected override ValueTask<Uri> StartAsync() => ValueTask.FromResult(server.Endpoint);

@@ -138,6 +138,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
 }
 
 /// <summary>At an S3 server, which is a BleepStore of its own.</summary>
+[Slow]
 public sealed class AwsKeyNamingTests(TestServerFixture upstream) : KeyNamingTests, IClassFixture<TestServerFixture>
 {
     private protected override bool ShowsEarlierVersions => true;
@@ -163,6 +164,7 @@ public sealed class AwsKeyNamingTests(TestServerFixture upstream) : KeyNamingTes
 }
 
 /// <summary>In a bucket of Google Cloud Storage.</summary>
+[Slow]
 public sealed class GcpKeyNamingTests(GcsFixture server) : KeyNamingTests, IClassFixture<GcsFixture>
 {
     private protected override bool ShowsEarlierVersions => false;
@@ -172,6 +174,7 @@ public sealed class GcpKeyNamingTests(GcsFixture server) : KeyNamingTests, IClas
 }
 
 /// <summary>In a container of Azure Blob Storage, whose account keeps versions.</summary>
+[Slow]
 public sealed class AzureKeyNamingTests : KeyNamingTests
 {
     private AzureServer? _server;

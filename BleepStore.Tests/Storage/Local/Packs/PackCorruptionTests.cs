@@ -5,6 +5,7 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Tests.Storage.Local.Packs;
 
 /// <summary>Whatever happens to the bytes of a pack, a reader gets an error or what was written, and damage hides nothing else.</summary>
+[Slow]
 public sealed class PackCorruptionTests
 {
     private static readonly PackOptions Options = new() { UpkeepInterval = null };
