@@ -45,7 +45,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
 
     /// <summary>Starts the conversion. Call before the node joins. Returns null if there is no standalone store to convert.</summary>
     /// <exception cref="StartException">The cluster has other peers.</exception>
-    public static ClusterTakeover? Begin(ClusterSettings cluster, MetadataOptions options)
+    public static ClusterTakeover? Begin(ClusterSettings cluster, MetadataOptions options, bool isGateway)
     {
         var (database, mark) = (Path.GetFullPath(options.SqlitePath), Path.Join(cluster.Directory, "taking-over"));
         if (!File.Exists(database))
@@ -65,6 +65,15 @@ internal sealed class ClusterTakeover : IAsyncDisposable
             return null;
         }
 
+        // Earlier releases wrote an empty marker and, with a gateway, left it in place after the cluster had started serving.
+        if (isGateway && new FileInfo(mark) is { Exists: true, Length: 0 })
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"This node has both a standalone database and cluster metadata. If the cluster has served requests, move {database} elsewhere. "
+                + $"Otherwise, move {cluster.Directory} elsewhere to repeat the conversion.");
+        }
+
         if (!cluster.Others.IsEmpty)
         {
             throw new StartException(
@@ -73,7 +82,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
         }
 
         Directory.CreateDirectory(cluster.Directory);
-        File.WriteAllText(mark, "");
+        File.WriteAllText(mark, "Conversion to a cluster is in progress.\n");
         if (Directory.Exists(etcd))
         {
             Directory.Delete(etcd, recursive: true);
@@ -93,6 +102,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
     /// <param name="environment">Provides the cluster's root key.</param>
     public async Task CopyRowsAsync(IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
+        await ImportState.RequireCompleteAsync(_store, cancellationToken);
         await ImportState.RequireCompleteAsync(_store, cancellationToken);
         var wrapped = await _store.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
         var next = RootKeyFile.Open(options.RootKeyPath, environment.Variables.GetValueOrDefault(RootKeyFile.EnvironmentVariable), mayCreate: false);
@@ -124,7 +134,7 @@ internal sealed class ClusterTakeover : IAsyncDisposable
     }
 
     /// <summary>Copies each packed blob to its own file.</summary>
-    public async Task UnpackAsync(IMetadataStore metadata, LocalObjectStorage storage, CancellationToken cancellationToken)
+    private async Task UnpackAsync(IMetadataStore metadata, LocalObjectStorage storage, CancellationToken cancellationToken)
     {
         var owned = new OwnedPieces(metadata);
         for (UInt128? after = null; await metadata.ListBlobOwnersAsync(after, OwnersPerPage, cancellationToken) is { IsEmpty: false } owners; after = owners[^1].BlobId)
@@ -159,8 +169,13 @@ internal sealed class ClusterTakeover : IAsyncDisposable
     }
 
     /// <summary>Renames the old database and frees the space used by packs.</summary>
-    public async Task FinishAsync(LocalObjectStorage storage, CancellationToken cancellationToken)
+    public async Task FinishAsync(IMetadataStore metadata, IObjectStorage storage, CancellationToken cancellationToken)
     {
+        if (storage is LocalObjectStorage local)
+        {
+            await UnpackAsync(metadata, local, cancellationToken);
+        }
+
         await DisposeAsync();
         File.Move(_database, _database + FormerSuffix);
         File.Delete(_mark);

@@ -140,7 +140,7 @@ internal static class StoreOpening
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RequireRestored(options.Metadata);
-        await using var takeover = options.Cluster is null ? null : ClusterTakeover.Begin(options.Cluster, options.Metadata);
+        await using var takeover = options.Cluster is null ? null : ClusterTakeover.Begin(options.Cluster, options.Metadata, options.Storage.IsRemote);
         var cluster = options.Cluster is null ? null : await JoinAsync(options.Cluster, bringsStore: takeover is not null, options.Storage, environment, cancellationToken);
         IMetadataStore? metadata = null;
         StoragePlace? place = null;
@@ -170,14 +170,13 @@ internal static class StoreOpening
 
             var boot = await BeginBootAsync(metadata, place, storeId, joins: metadata.IsShared, environment.Time, cancellationToken);
             storage = place.Open();
+            if (takeover is not null)
+            {
+                await takeover.FinishAsync(metadata, storage, cancellationToken);
+            }
+
             if (cluster is not null && storage is LocalObjectStorage local)
             {
-                if (takeover is not null)
-                {
-                    await takeover.UnpackAsync(metadata, local, cancellationToken);
-                    await takeover.FinishAsync(local, cancellationToken);
-                }
-
                 storage = await cluster.ReplicateAsync(local, environment.Time, cancellationToken);
             }
 
