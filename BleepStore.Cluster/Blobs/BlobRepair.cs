@@ -29,6 +29,9 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
     /// <summary>The last pass after which nothing was missing that was there when it was asked for.</summary>
     public long PassesDone => Interlocked.Read(ref _done);
 
+    /// <summary>The number of referenced blobs that every node reported as absent in the last pass.</summary>
+    public int LostBlobs { get; private set; }
+
     /// <summary>A machine that will be gone, whose share the others take over; empty for none.</summary>
     public string Leaving { get; set; } = "";
 
@@ -84,7 +87,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
 
             said = trouble;
             var took = Stopwatch.GetElapsedTime(began);
-            untilNext = trouble.Length > 0 ? Pause + (took * ShareOfTime) : hasExtra ? PauseWhereAllIsThere + (took * ShareOfTime) : Timeout.InfiniteTimeSpan;
+            untilNext = trouble.Length > 0 ? Pause + (took * ShareOfTime) : hasExtra || LostBlobs > 0 ? PauseWhereAllIsThere + (took * ShareOfTime) : Timeout.InfiniteTimeSpan;
             await Task.Delay(took, cancellationToken);
         }
     }
@@ -98,13 +101,14 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
             present.Add(blob.Id);
         }
 
-        var (pulled, missing, extra) = (0, 0, 0);
+        var (pulled, missing, extra, lost) = (0, 0, 0, 0);
         var garbage = new GarbageIndex(metadata);
         UInt128? after = null;
         ImmutableArray<ClusterPeer> machines = [self, .. findPeers().Select(peer => peer.Peer).Where(peer => peer.Id != Leaving)];
         while (await metadata.ListBlobOwnersAsync(after, limit: 1000, cancellationToken) is { IsEmpty: false } owners)
         {
             var absent = new ConcurrentBag<BlobOwner>();
+            var notPulled = new ConcurrentBag<BlobOwner>();
             await Parallel.ForEachAsync(
                 owners.Where(owner => owner.Backend == local.Name && present.Contains(new BlobId(owner.BlobId)) != BlobPlaces.IsKeptBy(new BlobId(owner.BlobId), self.Id, machines)),
                 new ParallelOptions { MaxDegreeOfParallelism = PullsAtOnce, CancellationToken = cancellationToken },
@@ -118,6 +122,10 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
                     else if (await TryPullAsync(id, token) is { } isNew)
                     {
                         Interlocked.Add(ref pulled, isNew ? 1 : 0);
+                        if (!isNew)
+                        {
+                            notPulled.Add(owner);
+                        }
                     }
                     else
                     {
@@ -130,9 +138,18 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
                 missing += await garbage.HoldsAsync(owner, cancellationToken) ? 0 : 1;
             }
 
+            foreach (var owner in notPulled)
+            {
+                var isLost = await local.FindLengthAsync(new BlobId(owner.BlobId), cancellationToken) is null
+                    && !await garbage.HoldsAsync(owner, cancellationToken)
+                    && await metadata.FindBlobOwnerAsync(owner.BlobId, cancellationToken) is not null;
+                lost += isLost ? 1 : 0;
+            }
+
             after = owners[^1].BlobId;
         }
 
+        LostBlobs = lost;
         return (pulled, missing, extra);
     }
 

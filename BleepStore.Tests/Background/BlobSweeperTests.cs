@@ -21,7 +21,7 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
         await bucket.PutAsync("key", "Hello");
         var upload = await bucket.CreateUploadAsync("upload");
         await bucket.PutPartAsync("upload", upload, 1, [1, 2, 3]);
-        var boot = (await host.Metadata.ListBootsAsync(0, Token))[^1].Boot;
+        var boot = await RecordLatestBootAsync();
         var orphan = await WriteAsync(0, boot, 1_000_000);
         var ofAClone = await WriteAsync(0, boot, NodeBoot.WithRandomBase(0, boot).SequenceBase + 1);
         var ofNow = await WriteAsync(0, boot + 1, 1);
@@ -48,7 +48,7 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
     public async Task A_blob_that_the_disk_refuses_to_delete_keeps_no_other_and_is_tried_again()
     {
         var host = fixture.Host;
-        var boot = (await host.Metadata.ListBootsAsync(0, Token))[^1].Boot;
+        var boot = await RecordLatestBootAsync();
         StoredBlob[] orphans = [await WriteAsync(0, boot, 2_000_000), await WriteAsync(0, boot, 2_000_001), await WriteAsync(0, boot, 2_000_002)];
         await host.Metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = 0, RootHighestBoot = 0 }, Token);
         int calls = 0;
@@ -70,7 +70,7 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
     public async Task An_orphan_is_deleted_seven_days_after_it_was_first_found()
     {
         var time = new FakeTimeProvider();
-        var boot = (await fixture.Host.Metadata.ListBootsAsync(0, Token))[^1].Boot;
+        var boot = await RecordLatestBootAsync();
         var orphan = await WriteAsync(0, boot, 3_000_000);
         await fixture.Host.Metadata.ExecuteAsync(new StartBoot { Time = time.GetUtcNow(), Node = 0, RootHighestBoot = 0 }, Token);
         for (var day = 0; day <= 7; day++)
@@ -79,6 +79,22 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
             (await IsThereAsync(orphan)).ShouldBe(day < 7);
             time.Advance(TimeSpan.FromDays(1));
         }
+    }
+
+    [Fact]
+    public async Task Orphans_of_a_boot_without_a_recorded_id_range_are_never_deleted()
+    {
+        var start = new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = 0, RootHighestBoot = 0 };
+        var orphan = await WriteAsync(0, await fixture.Host.Metadata.ExecuteAsync(start, Token), 4_000_000);
+        await SweeperOf(await fixture.Host.Metadata.ExecuteAsync(start, Token)).SweepAsync(Token);
+        (await IsThereAsync(orphan)).ShouldBeTrue();
+    }
+
+    private async Task<uint> RecordLatestBootAsync()
+    {
+        var boot = (await fixture.Host.Metadata.ListBootsAsync(0, Token))[^1].Boot;
+        await new NodeBoot(0, boot, SequenceBase: 2).SaveAsync(fixture.Host.Metadata, TimeProvider.System.GetUtcNow(), Token);
+        return boot;
     }
 
     private BlobSweeper SweeperOf(uint boot, IObjectStorage? storage = null, DeletionSettings? settings = null, TimeProvider? time = null) => new(

@@ -155,6 +155,24 @@ public sealed class BlobPlacesTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_referenced_blob_that_no_node_has_is_reported_as_lost()
+    {
+        await StartAsync();
+        var blobs = await WriteAsync(first: 0);
+        await Patience.UntilAsync(() => blobs.All(blob => CountCopies(blob) == BlobPlaces.Copies));
+        var lost = blobs.First(blob => BlobPlaces.IsKeptBy(blob.Id, _machines.Peers[0].Id, [.. _machines.Peers]));
+        Storages[0].Repair.LostBlobs.ShouldBe(0);
+
+        // A repair pass that is already running can restore a replica while the others are being deleted.
+        await Patience.UntilAsync(async () =>
+        {
+            await Storages[0].DeleteAsync(lost, Token);
+            Storages[0].Repair.Ask();
+            return Storages[0].Repair.LostBlobs == 1;
+        });
+    }
+
+    [Fact]
     public async Task Reading_what_others_keep_asks_for_no_repair()
     {
         await StartAsync();

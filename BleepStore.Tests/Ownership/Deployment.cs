@@ -131,7 +131,8 @@ internal sealed class Deployment(string home) : IAsyncDisposable
     {
         var environment = Settings.ToDictionary(
             setting => "BLEEPSTORE__" + setting.Key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant(), setting => setting.Value);
-        environment["BLEEPSTORE__DATA"] = home;
+        environment.TryAdd("BLEEPSTORE__METADATA__SQLITE__PATH", Database);
+        environment.TryAdd("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR", Objects);
         environment["BLEEPSTORE__SERVER__ADMIN_PORT"] = _server is null ? "off" : $"{_server.AdminEndpoint!.Port}";
         await using var output = new StringWriter();
         return (await CommandLineRun.RunAsync(arguments, environment, output, output), output.ToString());

@@ -168,6 +168,16 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_disk_that_disappears_under_a_running_server_cannot_be_claimed()
+    {
+        await _store.StartAsync();
+        Directory.Move(_store.Objects, PathOf("disk"));
+        (await _store.RunAsync("storage", "claim")).ExitCode.ShouldBe(ExitCodes.Failure);
+        Directory.Move(PathOf("disk"), _store.Objects);
+        (await _store.RunSuccessfullyAsync("storage", "status")).ShouldContain("\"owned\": true");
+    }
+
+    [Fact]
     public async Task A_mistyped_prefix_at_a_provider_is_rejected()
     {
         await using var provider = await TestServer.StartAsync(_ => { });

@@ -35,5 +35,6 @@ internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)
             new UpdateProperty { Time = now, Name = Property, Expected = null, Value = SequenceBase.ToString(CultureInfo.InvariantCulture) },
             cancellationToken);
 
-    public bool Wrote(BlobId blob) => blob.Node == Node && blob.Boot == Boot && unchecked(blob.Sequence - SequenceBase) < RangeLength;
+    /// <summary>Always false without a random base, because another copy of the store may have generated the same ids.</summary>
+    public bool Wrote(BlobId blob) => SequenceBase != 0 && blob.Node == Node && blob.Boot == Boot && unchecked(blob.Sequence - SequenceBase) < RangeLength;
 }

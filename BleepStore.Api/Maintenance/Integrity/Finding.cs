@@ -42,7 +42,7 @@ internal enum FindingKind
     /// <summary>A bucket's counters do not match its objects. Repairable.</summary>
     CountersWrong,
 
-    /// <summary>An unreferenced blob, typically from an interrupted write. This is not corruption.</summary>
+    /// <summary>A blob that the metadata does not reference. This is not corruption, and a repair keeps it.</summary>
     BlobOrphan,
 }
 

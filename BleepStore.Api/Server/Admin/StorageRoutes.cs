@@ -33,9 +33,13 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
     }
 
     private async ValueTask<AdminAnswer> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
-        => await ownership.ClaimAsync(cancellationToken)
+    {
+        // A disk that was unmounted also causes a mismatch, and claiming its mount point would disown the real disk.
+        await storage.CheckHealthAsync(cancellationToken);
+        return await ownership.ClaimAsync(cancellationToken)
             ? AdminAnswer.Ok(OwnershipView.Of(options, ownership))
             : AdminAnswer.Conflict($"Failed to claim the storage. {ownership.Mismatch}");
+    }
 
     private async ValueTask<AdminAnswer> PurgeAsync(AdminRequest request, CancellationToken cancellationToken)
     {

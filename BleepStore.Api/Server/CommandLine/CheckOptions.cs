@@ -23,7 +23,7 @@ internal sealed class CheckOptions
 
     private readonly Option<bool> _repair = new("--repair")
     {
-        Description = "Apply safe repairs to counters, missing owner rows and orphaned blobs",
+        Description = "Repair bucket counters and missing owner rows; never deletes data",
     };
 
     private readonly Option<bool> _deep = new("--deep") { Description = "Read each blob in full instead of only its header and first and last bytes" };

@@ -1,5 +1,6 @@
 using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Rules.Content;
@@ -53,9 +54,10 @@ internal static class OpenedStoreRegistration
         services.AddSingleton(store);
         services.AddSingleton<IMetadataStore>(_ => new TracedMetadataStore(store.Metadata));
         services.AddSingleton<IObjectStorage>(_ => new TracedObjectStorage(store.Storage));
-        if (store.Storage is ReplicatedObjectStorage)
+        if (store.Storage is ReplicatedObjectStorage replicated)
         {
             services.AddHostedService<ClusterRepair>();
+            services.AddSingleton<IHealthCondition>(new LostBlobsCondition(replicated.Repair));
         }
 
         services.AddSingleton(store.Boot);
