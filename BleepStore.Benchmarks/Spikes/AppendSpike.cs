@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using BleepStore.Benchmarks.Load;
 using BleepStore.Common;
-using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Benchmarks.Spikes;
 

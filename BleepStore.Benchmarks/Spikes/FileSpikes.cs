@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Security.Cryptography;
 using BleepStore.Common;
-using BleepStore.Storage.FileSystem;
 using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Benchmarks.Spikes;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Threading.Channels;
 using BleepStore.Common;
-using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Benchmarks.Spikes;
 

@@ -3,7 +3,6 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
-using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Cluster.Log;
 

@@ -24,8 +24,6 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
     private volatile bool _disposed;
     private bool _hasFrozen;
 
-    public bool IsClosed => _disposed;
-
     /// <summary>The first corruption error that a query encountered, if any.</summary>
     public SqliteEngineException? Corruption { get; private set; }
 

@@ -5,7 +5,6 @@ using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.Server.CommandLine;
-using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Hosting;

@@ -1,7 +1,6 @@
 using System.Text;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
-using BleepStore.Metadata.Sqlite;
 using SQLitePCL;
 
 namespace BleepStore.Tests.Metadata;

@@ -2,7 +2,6 @@ using BleepStore.Api.Maintenance.Lifecycle;
 using BleepStore.Api.Rules.Expiration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
-using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 using BleepStore.Tests.Faults;
 using Microsoft.Extensions.Logging.Abstractions;

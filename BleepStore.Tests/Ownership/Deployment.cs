@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Amazon.S3.Model;
 using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Server.CommandLine;
-using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;

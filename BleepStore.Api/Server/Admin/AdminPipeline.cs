@@ -83,7 +83,7 @@ internal sealed partial class AdminPipeline(
         RequestTracing.Name($"{chosen.Method} {chosen.Path}");
         _ = chosen.Matches(incoming.RawPath, out var argument);
         var decoded = argument is null ? null : PercentEncoding.Decode(argument, plusIsSpace: false);
-        var answer = await chosen.Handler(new AdminRequest(context, incoming, caller.Payload, caller.Caller, decoded), cancellationToken);
+        var answer = await chosen.Handler(new AdminRequest(incoming, caller.Payload, decoded), cancellationToken);
         if (incoming.Method != HttpMethods.Get)
         {
             Log.Changed(logger, requestId, caller.Caller, incoming.Method, LogText.Escape(incoming.RawPath, MaxLoggedPath), answer.Status);

@@ -10,17 +10,12 @@ namespace BleepStore.Api.Server.Admin;
 /// <param name="incoming">The parsed request.</param>
 /// <param name="payload">How the body must be verified.</param>
 /// <param name="argument">The route parameter, or null if the route has none.</param>
-internal sealed class AdminRequest(HttpContext context, IncomingRequest incoming, PayloadMode payload, string caller, string? argument)
+internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload, string? argument)
 {
     private const int MaxBodyBytes = 64 * 1024;
 
-    /// <summary>The caller's access key, or "admin token".</summary>
-    public string Caller { get; } = caller;
-
     /// <summary>The decoded route parameter.</summary>
     public string Argument { get; } = argument ?? "";
-
-    public CancellationToken Aborted => context.RequestAborted;
 
     /// <summary>A query parameter, null when absent.</summary>
     public string? Query(string name) => incoming.Query[name];

@@ -6,10 +6,7 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>Runs the server until the process receives a stop signal.</summary>
 internal static class ServeCommand
 {
-    public static Task<int> RunAsync(ServeArguments arguments, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
-        => CommandGuard.RunAsync(errors, () => ServeAsync(arguments, output, errors, cancellationToken));
-
-    private static async Task<int> ServeAsync(
+    public static async Task<int> RunAsync(
         ServeArguments arguments, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
     {
         using var signals = new StopSignals(cancellationToken);
