@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
@@ -123,21 +124,15 @@ internal sealed class S3Target : IBackupTarget
     }
 
     /// <summary>Exposes memory as a stream without copying it. It is seekable so that the SDK can retry.</summary>
-    private sealed class ReadOnlyContent(ReadOnlyMemory<byte> content) : Stream
+    private sealed class ReadOnlyContent(ReadOnlyMemory<byte> content) : ForwardStream
     {
         private int _position;
 
-        public override bool CanRead => true;
-
         public override bool CanSeek => true;
-
-        public override bool CanWrite => false;
 
         public override long Length => content.Length;
 
         public override long Position { get => _position; set => _position = (int)value; }
-
-        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
         public override int Read(Span<byte> buffer)
         {
@@ -146,16 +141,5 @@ internal sealed class S3Target : IBackupTarget
             _position += count;
             return count;
         }
-
-        public override long Seek(long offset, SeekOrigin origin)
-            => Position = offset + (origin == SeekOrigin.Begin ? 0 : origin == SeekOrigin.Current ? _position : content.Length);
-
-        public override void Flush()
-        {
-        }
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
     }
 }
