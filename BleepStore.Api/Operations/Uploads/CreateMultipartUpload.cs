@@ -20,7 +20,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
 {
     public static S3OperationDefinition Definition { get; } = new("CreateMultipartUpload", "POST", S3Resource.Object)
     {
-        Summary = "Opens an upload whose parts can come in any order and again.",
+        Summary = "Starts a multipart upload. Parts can be uploaded in any order and replaced.",
         IsMultipart = true,
         Query = ["uploads"],
         OptionalHeaders = [.. ObjectHeaders.Stored, .. EncryptionHeaders.OfWrite, "x-amz-checksum-algorithm", "x-amz-checksum-type"],
@@ -88,10 +88,10 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
             .WithAbort(request.Bucket, request.Key, now);
     }
 
-    /// <summary>True for what an upload could have been named by.</summary>
+    /// <summary>Checks whether an upload ID is well-formed.</summary>
     public static bool CouldBeGiven(string uploadId) => uploadId.Length == 48 && uploadId.All(char.IsAsciiHexDigitLower);
 
-    /// <summary>Sorts by initiation; the rest cannot be guessed.</summary>
+    /// <summary>Generates an ID that sorts by initiation time and has an unguessable suffix.</summary>
     public static string NewUploadId(DateTimeOffset now)
     {
         Span<byte> random = stackalloc byte[16];

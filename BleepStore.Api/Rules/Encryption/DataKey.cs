@@ -5,11 +5,11 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// The random key of one object or upload. It encrypts nothing itself: each segment has a key derived from it, from a salt and from the blob's id,
-/// and the segment's row commits to that key. Safe for concurrent use.
+/// The random key of an object or upload. Each segment is encrypted with a subkey derived from this key, a salt and the blob ID. The segment record
+/// stores a commitment to that subkey. Thread-safe.
 /// </summary>
 /// <param name="key">32 random bytes.</param>
-/// <param name="eTagKey">Hides the MD5 of bytes whose ETag must not be one; null where it is.</param>
+/// <param name="eTagKey">The HMAC key that masks the MD5 in ETags, or null to use the MD5 directly.</param>
 internal sealed class DataKey(byte[] key, byte[]? eTagKey)
 {
     public const int SizeBytes = 32;
@@ -19,14 +19,14 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
     private const int BlobIdBytes = 16;
     private const int Md5Bytes = 16;
 
-    // Names what is derived: another use or another version of it has another name.
+    // HKDF domain separation label. A new purpose or format version needs a new label.
     private static ReadOnlySpan<byte> Purpose => "bleepstore segment 1"u8;
 
-    /// <summary>The entity tag of bytes by their MD5: that itself for keys of the store, nothing that tells of the bytes for all others.</summary>
+    /// <summary>Computes the ETag: the MD5 for SSE-S3, or an HMAC of the MD5 that does not reveal the content for other modes.</summary>
     public string ETagOf(ReadOnlySpan<byte> md5)
         => Convert.ToHexStringLower(eTagKey is null ? md5 : HMACSHA256.HashData(eTagKey, md5).AsSpan(0, Md5Bytes));
 
-    /// <summary>A cipher for a new segment, and what its row has to keep as <c>KeySalt</c>.</summary>
+    /// <summary>Creates a cipher for a new segment and the <c>KeySalt</c> value to store with it.</summary>
     public SegmentCipher CreateSegment(BlobId id, out ReadOnlyMemory<byte> keySalt)
     {
         var kept = new byte[SaltBytes + CommitmentBytes];
@@ -38,8 +38,8 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
         return Take(derived);
     }
 
-    /// <summary>The cipher of a segment that was written with this key.</summary>
-    /// <exception cref="BlobCorruptException">The row commits to another key.</exception>
+    /// <summary>Re-creates the cipher for an existing segment.</summary>
+    /// <exception cref="BlobCorruptException">The stored key commitment does not match.</exception>
     public SegmentCipher OpenSegment(BlobId id, ReadOnlySpan<byte> keySalt)
     {
         var originalId = id;
@@ -51,14 +51,14 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
 
         if (keySalt.Length != SaltBytes + CommitmentBytes)
         {
-            throw new BlobCorruptException(id, keySalt.IsEmpty ? "its row says that it is plain, its object's that it is encrypted" : "its row has no key salt of this version");
+            throw new BlobCorruptException(id, keySalt.IsEmpty ? "segment of an encrypted object is marked as plaintext" : "key salt has an unsupported format");
         }
 
         Span<byte> derived = stackalloc byte[SizeBytes + CommitmentBytes];
         Derive(originalId, keySalt[..SaltBytes], derived);
         return CryptographicOperations.FixedTimeEquals(derived[SizeBytes..], keySalt[SaltBytes..])
             ? Take(derived)
-            : throw new BlobCorruptException(id, "it was encrypted with another key than its object's");
+            : throw new BlobCorruptException(id, "segment key does not match the object's data key");
     }
 
     /// <summary>

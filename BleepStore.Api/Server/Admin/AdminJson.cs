@@ -7,7 +7,7 @@ using BleepStore.Cluster;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>What the admin API reads and writes, known at build time; <see cref="AdminAnswer.Json"/> says how.</summary>
+/// <summary>Source-generated JSON metadata for the admin API. See <see cref="AdminAnswer.Json"/> for the options.</summary>
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Strict, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(AdminError))]
