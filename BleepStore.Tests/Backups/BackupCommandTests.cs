@@ -154,7 +154,7 @@ public sealed class BackupCommandTests : IDisposable
         await _bed.RestoreAsync();
         // What a kill before the last step leaves.
         File.Move(_bed.Restored.Database, _bed.Restored.Database + DiskRestorePlace.UnfinishedSuffix);
-        (await Should.ThrowAsync<StartException>(() => _bed.Restored.StartAsync())).Message.ShouldContain("run bleepstore restore again");
+        (await Should.ThrowAsync<StartException>(() => _bed.Restored.StartAsync())).Message.ShouldContain("Run 'bleepstore restore'");
         await _bed.RestoreAsync();
     }
 

@@ -27,7 +27,7 @@ public sealed class BackupScheduleTests
 
         File.Delete(bed.Target);
         await bed.BackUpAsync(server);
-        JsonNode.Parse(await GetAsync(server, "/health"))!["status"]!.ToString().ShouldBe("ok");
+        server.Services.GetRequiredService<BackupStatus>().FindProblem().ShouldBeNull();
         (await GetAsync(server, "/metrics")).ShouldContain("\nbleepstore_backup_age_seconds ");
     }
 
@@ -51,6 +51,23 @@ public sealed class BackupScheduleTests
         }
 
         Directory.GetFiles(Path.Combine(bed.Target, "snapshots")).ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public async Task Stale_metadata_disables_the_schedule_and_pruning()
+    {
+        using var bed = new BackupBed();
+        await bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        var stale = await File.ReadAllBytesAsync(bed.Source.Database, Token);
+        await bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "b"));
+        await File.WriteAllBytesAsync(bed.Source.Database, stale, Token);
+
+        (await bed.Source.RunAsync("backup", bed.Target, "--keep", "1")).Output.ShouldContain("ownership");
+        await using var server = await bed.Source.StartAsync(options => options.Set("backup.target", bed.Target).Set("backup.interval", "1d"));
+        await Patience.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().HasFailed);
+        await server.Services.GetRequiredService<BackupJobs>().Slot.Ended;
+        Directory.Exists(bed.Target).ShouldBeFalse();
+        await bed.BackUpAsync(server);
     }
 
     [Fact]

@@ -192,7 +192,7 @@ public sealed class BucketRestoreTests : BackupTest
         (await Store.FindBucketAsync("copy", Token)).ShouldBeNull();
     }
 
-    private protected override void Configure(TestServerOptions options) => options.IsDurable = true;
+    private protected override void Configure(TestServerOptions options) => options.Set("encryption.allow_customer_keys_over_http", "true").IsDurable = true;
 
     private async Task SetVersioningAsync(VersionStatus status)
         => await Server.Client.PutBucketVersioningAsync(new() { BucketName = Bucket, VersioningConfig = new() { Status = status } }, Token);

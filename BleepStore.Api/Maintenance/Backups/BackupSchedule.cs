@@ -63,7 +63,7 @@ internal sealed partial class BackupSchedule(
             }
         }
 
-        await jobs.TryStartAsync(openTarget(), new BackupSettings(options.Keep == 0 ? null : options.Keep, BytesPerSecond: options.Rate));
+        await jobs.TryStartAsync(openTarget(), new BackupSettings(options.Keep == 0 ? null : options.Keep, BytesPerSecond: options.Rate, IsScheduled: true));
         await jobs.Slot.Ended.WaitAsync(cancellationToken);
         return _retryDelay;
     }

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
@@ -13,7 +14,8 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <param name="Keep">The number of complete snapshots to keep, including the new one, or null to keep all.</param>
 /// <param name="WithRootKey">True to include the root key in the snapshot.</param>
 /// <param name="BytesPerSecond">The read rate limit for object data, or 0 for none.</param>
-internal sealed record BackupSettings(int? Keep = null, bool WithRootKey = false, long BytesPerSecond = 0);
+/// <param name="IsScheduled">True if the schedule started the run, rather than an operator.</param>
+internal sealed record BackupSettings(int? Keep = null, bool WithRootKey = false, long BytesPerSecond = 0, bool IsScheduled = false);
 
 /// <summary>
 /// Backs up a live store: first a point-in-time view of the metadata, then the blobs that the target lacks, then the manifest. An interrupted run
@@ -24,6 +26,9 @@ internal sealed class BackupWork(IMetadataStore metadata, IObjectStorage storage
     /// <summary>Where the store keeps its metadata and object data. See <see cref="SnapshotSource"/>.</summary>
     public string Location { get; init; } = "";
 
+    /// <summary>Detects stale or cloned metadata, which has probably inherited the original store's backup settings.</summary>
+    public StorageOwnership? Ownership { get; init; }
+
     /// <summary>Finds this store's latest snapshot in a target.</summary>
     public async Task<SnapshotManifest?> FindLatestAsync(IBackupTarget target, CancellationToken cancellationToken)
         => await Timelines.FindParentAsync(new BackupRepository(target), metadata, await GetLocationAsync(cancellationToken), cancellationToken);
@@ -32,6 +37,11 @@ internal sealed class BackupWork(IMetadataStore metadata, IObjectStorage storage
     /// <exception cref="BackupTargetException">The target cannot be used.</exception>
     public async Task<SnapshotManifest> RunAsync(IBackupTarget target, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
     {
+        if ((settings.IsScheduled || settings.Keep is not null) && Ownership?.Mismatch is { } mismatch)
+        {
+            throw new BackupTargetException($"Scheduled backups and --keep are disabled until storage ownership is confirmed. {mismatch}");
+        }
+
         progress.Begin("checking the target");
         var repository = new BackupRepository(target);
         await RejectOwnBucketAsync(target, cancellationToken);

@@ -107,7 +107,7 @@ internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage
         try
         {
             await using var content = await storage.OpenAsync(blob, offset, length, cancellationToken)
-                ?? throw new BlobCorruptException(blob.Id, "the blob is missing from storage", isAbsent: true);
+                ?? throw new BlobCorruptException(blob.Id, "data is missing", isAbsent: true);
             await content.ReadExactlyAsync(pack.GetMemory(length), cancellationToken);
             pack.Add(key, offset, length);
         }

@@ -48,6 +48,7 @@ internal static class BackupCommand
             var work = new BackupWork(store.Metadata, store.Storage, new ReaderRegistry(), FindRootKey(options, environment), TimeProvider.System)
             {
                 Location = BackupRegistration.LocationOf(options),
+                Ownership = store.Ownership,
             };
             return await RunAsync("backup", report, BackUpAsync, signals.Stop);
 

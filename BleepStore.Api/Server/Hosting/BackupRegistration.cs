@@ -14,8 +14,11 @@ internal static class BackupRegistration
     public static void AddBackups(this IServiceCollection services, OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment)
     {
         services.AddSingleton(options.Backup);
-        services.AddSingleton(provider
-            => new BackupWork(store.Metadata, store.Storage, provider.GetRequiredService<ReaderRegistry>(), store.RootKey, environment.Time) { Location = LocationOf(options) });
+        services.AddSingleton(provider => new BackupWork(store.Metadata, store.Storage, provider.GetRequiredService<ReaderRegistry>(), store.RootKey, environment.Time)
+        {
+            Location = LocationOf(options),
+            Ownership = store.Ownership,
+        });
         services.AddSingleton<Func<IBackupTarget>>(()
             => OpenTarget(options.Backup.Target ?? "", options, () => S3Access.Read(endpointUrl: null, region: null, environment.Variables)));
         services.AddSingleton<BackupStatus>();
