@@ -2,6 +2,7 @@ using BleepStore.Api.Pipeline;
 using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.Observability;
 using BleepStore.Api.WebConsole;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Api.Server.Hosting;
@@ -15,7 +16,7 @@ internal sealed class RequestDispatcher(
     {
         // Once a connection is aborted or half-closed, Kestrel stops draining unread bodies but keeps parsing its buffer.
         // This "request" may therefore be the body of the previous one, and no response could be sent anyway.
-        if (context.RequestAborted.IsCancellationRequested && !HttpProtocol.IsHttp2(context.Request.Protocol))
+        if (!HttpProtocol.IsHttp2(context.Request.Protocol) && IsConnectionClosed(context))
         {
             context.Abort();
             return;
@@ -33,6 +34,10 @@ internal sealed class RequestDispatcher(
             (listener.IsServing, listener.IsAtRequestLine) = (false, true);
         }
     }
+
+    // RequestAborted alone is not enough: Kestrel cancels it asynchronously, and not at all if the connection closed right after a response.
+    private static bool IsConnectionClosed(HttpContext context)
+        => context.Features.Get<IConnectionLifetimeFeature>() is { ConnectionClosed.IsCancellationRequested: true } || context.RequestAborted.IsCancellationRequested;
 
     private async Task DispatchAsync(HttpContext context, ListenerFeature listener)
     {
