@@ -50,6 +50,7 @@ public sealed class ActionTableTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(SampleRequests.Names), MemberType = typeof(SampleRequests))]
+    [Slow]
     public async Task A_user_needs_every_one_of_them_and_no_other(string operation)
     {
         var definition = SampleRequests.Definition(operation);

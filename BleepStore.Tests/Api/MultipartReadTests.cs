@@ -282,4 +282,5 @@ public abstract class MultipartReadTests(ApiHost fixture)
 public sealed class MemoryMultipartReadTests(MemoryApiHost fixture) : MultipartReadTests(fixture), IClassFixture<MemoryApiHost>;
 
 /// <inheritdoc/>
+[Slow]
 public sealed class DurableMultipartReadTests(DurableApiHost fixture) : MultipartReadTests(fixture), IClassFixture<DurableApiHost>;

@@ -70,6 +70,7 @@ public abstract class NoServerErrorTests(ApiHost fixture)
     ];
 
     [Fact]
+    [Slow]
     public async Task No_random_request_makes_the_server_fail()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);

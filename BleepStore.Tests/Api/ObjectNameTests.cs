@@ -28,6 +28,7 @@ public sealed class ObjectNameTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Keys))]
+    [Slow]
     public async Task A_key_is_kept_byte_for_byte_wherever_it_stands(string key)
     {
         var target = "/names/" + Escape(key);

@@ -11,6 +11,7 @@ using BleepStore.Tests.Storage.Local;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>In a cluster of five each blob lies on three machines, also after one was lost or taken out.</summary>
+[Slow]
 public sealed class BlobPlacesTests : IAsyncDisposable
 {
     private const int Machines = 5;

@@ -274,4 +274,5 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
 public sealed class MemoryEncryptedCopyTests(MemoryApiHost fixture) : EncryptedCopyTests(fixture), IClassFixture<MemoryApiHost>;
 
 /// <summary>Over SQLite and local files.</summary>
+[Slow]
 public sealed class DurableEncryptedCopyTests(DurableApiHost fixture) : EncryptedCopyTests(fixture), IClassFixture<DurableApiHost>;

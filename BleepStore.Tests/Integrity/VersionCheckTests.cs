@@ -16,6 +16,7 @@ public sealed class VersionCheckTests : IDisposable
     public void Dispose() => _bed.Dispose();
 
     [Fact]
+    [Slow]
     public async Task After_any_work_with_versions_a_store_is_clean()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);

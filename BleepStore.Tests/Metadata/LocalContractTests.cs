@@ -13,6 +13,7 @@ public sealed class LocalMultipartTests : MultipartContract<LocalEngine>;
 public sealed class LocalListingTests : ListingContract<LocalEngine>;
 
 /// <summary>The contract on a journal of JSON lines, and so on the engine for shared databases.</summary>
+[Slow]
 public sealed class LocalFreshnessTests : FreshnessContract<LocalEngine>;
 
 /// <summary>The contract on a journal of JSON lines, and so on the engine for shared databases.</summary>

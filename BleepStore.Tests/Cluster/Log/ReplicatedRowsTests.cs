@@ -153,6 +153,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task The_log_forgets_what_all_have_on_their_disks()
     {
         var first = _machines.Start(0, mostCommits: 1000);

@@ -7,6 +7,7 @@ using BleepStore.Tests.Metadata;
 namespace BleepStore.Tests.Cluster.Log;
 
 /// <summary>Machines that write at once all come to their turn.</summary>
+[Slow]
 public sealed class WritersAtOnceTests : IAsyncDisposable
 {
     private const int Writes = 60;

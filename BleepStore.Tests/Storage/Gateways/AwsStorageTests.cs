@@ -5,6 +5,7 @@ using BleepStore.Tests.Hosting;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Blobs at an S3 server, which is a BleepStore of its own.</summary>
+[Slow]
 public sealed class AwsStorageTests(TestServerFixture upstream) : ProviderContract, IClassFixture<TestServerFixture>
 {
     private const string Bucket = "blobs";

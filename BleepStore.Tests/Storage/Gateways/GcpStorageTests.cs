@@ -6,6 +6,7 @@ using BleepStore.Storage.Gcp;
 namespace BleepStore.Tests.Storage.Gateways;
 
 /// <summary>Blobs in a bucket of Google Cloud Storage.</summary>
+[Slow]
 public sealed class GcpStorageTests(GcsFixture server) : ProviderContract, IClassFixture<GcsFixture>
 {
     /// <summary>Nobody can list them there.</summary>

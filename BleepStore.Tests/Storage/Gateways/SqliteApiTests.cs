@@ -34,4 +34,5 @@ public sealed class SqliteCopyTests(SqliteApiHost fixture) : CopyTests(fixture),
 public sealed class SqliteMultipartTests(SqliteApiHost fixture) : MultipartTests(fixture), IClassFixture<SqliteApiHost>;
 
 /// <inheritdoc cref="SqliteObjectReadTests"/>
+[Slow]
 public sealed class SqliteGarbageCollectorTests(SqliteApiHost fixture) : GarbageCollectorTests(fixture), IClassFixture<SqliteApiHost>;
