@@ -1,11 +1,24 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 namespace BleepStore.Tests.Moving;
 
 /// <summary>Exports that were re-saved, corrupted, or written without secrets.</summary>
 public sealed class MetaImportFileTests : MigrationTest
 {
+    [Fact]
+    public async Task Timestamps_may_have_a_space_separator_and_a_compact_offset()
+    {
+        await CreateSourceAsync();
+        var text = Regex.Replace(await File.ReadAllTextAsync(ExportPath, Token), @"(?<=-\d\d)T(?=\d\d:)", " ", RegexOptions.None, Regex.InfiniteMatchTimeout);
+        await File.WriteAllTextAsync(ExportPath, text.Replace("+00:00", "+0000", StringComparison.Ordinal), Token);
+
+        await ImportAsync(0);
+
+        await TargetShouldMatchSourceAsync();
+    }
+
     [Theory]
     [InlineData("utf-8")]
     [InlineData("utf-16")]

@@ -3,6 +3,7 @@ using System.Text.Json;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 
@@ -11,6 +12,8 @@ namespace BleepStore.Api.Maintenance.Moving;
 /// <summary>Validates a metadata export and loads its rows into a workspace. Of another product's export, only the buckets are loaded.</summary>
 internal sealed class ExportFile
 {
+    private static readonly JsonSerializerOptions RecordOptions = CreateRecordOptions();
+
     private bool _hasHeader;
 
     private ExportFile()
@@ -55,6 +58,15 @@ internal sealed class ExportFile
         }
 
         return export._hasHeader ? export : throw new InvalidDataException($"The file is not a metadata export: it has no {MetadataExport.Header} section.");
+    }
+
+    private static JsonSerializerOptions CreateRecordOptions()
+    {
+        var options = new JsonSerializerOptions(RecordShapes.Default.Options) { Converters = { new ExportTimeConverter() } };
+
+        // Only read-only options cache their type information.
+        options.MakeReadOnly();
+        return options;
     }
 
     private static async Task<Encoding?> SkipByteOrderMarkAsync(FileStream file, CancellationToken cancellationToken)
@@ -112,7 +124,7 @@ internal sealed class ExportFile
         if (Text(header, "store_id") is { Length: > 0 } id)
         {
             StoreId = id.Length == 32 && id.All(char.IsAsciiHexDigitLower) ? id : throw new InvalidDataException("store_id must be 32 lowercase hex digits.");
-            ExportedAt = header.GetProperty("exported_at").GetDateTimeOffset();
+            ExportedAt = ExportTimeConverter.Parse(Text(header, "exported_at"));
         }
     }
 
@@ -123,7 +135,7 @@ internal sealed class ExportFile
             throw new InvalidDataException($"This release does not support rows of kind {ImportReport.Quote(Text(native, "kind"))}.");
         }
 
-        var record = native.GetProperty("record").Deserialize(MetadataExport.ShapeOf(kind)) ?? throw new InvalidDataException("Its record is null.");
+        var record = native.GetProperty("record").Deserialize(RecordOptions.GetTypeInfo(MetadataExport.ShapeOf(kind).Type)) ?? throw new InvalidDataException("Its record is null.");
         if (record is ObjectRecord version
             && (string.IsNullOrEmpty(version.Key) || version.Order <= 0 || version.Order > DateTimeOffset.MaxValue.UtcTicks
                 || (version.UploadId is null && version.Size != version.Segments.Sum(segment => segment.Length))))
