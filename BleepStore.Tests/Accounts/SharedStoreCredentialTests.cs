@@ -66,6 +66,31 @@ public sealed class SharedStoreCredentialTests : IDisposable
         (await Should.ThrowAsync<StartException>(() => StartAsync("one"))).Message.ShouldContain("is rotating the root key");
     }
 
+    [Fact]
+    public async Task A_server_with_only_the_secret_does_not_replace_the_root_access_key()
+    {
+        await using var production = await StartAsync("one", options => options.Set("auth.access_key", "admin").Set("auth.secret_key", "production-secret"));
+
+        var error = await Should.ThrowAsync<ConfigurationException>(() => StartAsync("one", options => options.Set("auth.secret_key", "production-secret")));
+
+        error.Message.ShouldContain("auth.access_key is not set");
+    }
+
+    [Fact]
+    public async Task A_server_with_an_outdated_root_key_is_unhealthy()
+    {
+        await using var writer = await StartAsync("one");
+        var key = RootKeyFile.Open(KeyFile("one"), fromEnvironment: null, mayCreate: false);
+        var time = new FakeTimeProvider();
+        var reader = ActivatorUtilities.CreateInstance<BleepStore.Api.Server.Observability.HealthChecks>(writer.Services, key, time);
+        (await reader.CheckAsync(Token)).CanServe.ShouldBeTrue();
+
+        await writer.Services.GetRequiredService<RootKeyRotation>().RotateAsync(force: false, Token);
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        (await reader.CheckAsync(Token)).CanServe.ShouldBeFalse();
+    }
+
     private string KeyFile(string name) => Path.Join(_directory.Path, name + ".key");
 
     private async Task<TestServer> StartAsync(string name, Action<TestServerOptions>? configure = null)

@@ -21,6 +21,13 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
                 + "Start the server with the store's auth settings. To replace the root credentials, set auth.access_key and auth.secret_key explicitly.");
         }
 
+        if (!IsSet("auth.access_key")
+            && await metadata.EnumerateCredentialsAsync(cancellationToken).AnyAsync(key => key.IsStoreRoot && key.AccessKey != auth.AccessKey, cancellationToken))
+        {
+            throw new ConfigurationException(
+                "auth.access_key is not set, but this store has its own root access key. Starting would disable that key. Set auth.access_key explicitly.");
+        }
+
         var root = await RootAccount.ResolveAsync(metadata, auth.AccessKey, cancellationToken);
         if (await metadata.FindCredentialAsync(auth.AccessKey, cancellationToken) is { Active: true } existing && existing.AccountId != root.Id)
         {
@@ -41,8 +48,7 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
         if (credential.IsStoreRoot)
         {
             var secret = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
-            return Encoding.UTF8.GetString(secret) != CredentialOptions.DefaultSecretKey
-                || (!IsSet("auth.access_key") && credential.AccessKey != CredentialOptions.DefaultAccessKey);
+            return Encoding.UTF8.GetString(secret) != CredentialOptions.DefaultSecretKey;
         }
 
         // A server without any auth settings would also disable the configured users of the other servers.

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using BleepStore.Api.Authentication.Identities;
+using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.Events;
 using BleepStore.Metadata;
@@ -22,13 +24,13 @@ internal sealed record HealthReport(ImmutableArray<KeyValuePair<string, Componen
 /// </summary>
 internal sealed class HealthChecks(
     IMetadataStore metadata, IObjectStorage storage, TimeProvider time, ILogger<HealthChecks> logger, EventDelivery? delivery = null,
-    IEnumerable<IHealthCondition>? conditions = null)
+    IEnumerable<IHealthCondition>? conditions = null, RootKey? rootKey = null)
 {
     internal static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
 
     private readonly ImmutableArray<ComponentCheck> _checks =
     [
-        new("metadata", metadata.CheckHealthAsync, time, logger),
+        new("metadata", token => CheckMetadataAsync(metadata, rootKey, token), time, logger),
         new("storage", storage.CheckHealthAsync, time, logger),
     ];
 
@@ -47,6 +49,17 @@ internal sealed class HealthChecks(
             }
 
             return _current.WaitAsync(cancellationToken);
+        }
+    }
+
+    private static async ValueTask CheckMetadataAsync(IMetadataStore store, RootKey? key, CancellationToken cancellationToken)
+    {
+        await store.CheckHealthAsync(cancellationToken);
+
+        // A root key rotation cannot detect read-only servers, which can no longer authenticate requests afterward.
+        if (key is not null && store.IsShared && await store.ListCredentialsAsync(after: null, limit: 1, cancellationToken) is [var credential])
+        {
+            _ = key.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
         }
     }
 
