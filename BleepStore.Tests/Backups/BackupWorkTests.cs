@@ -3,10 +3,8 @@ using BleepStore.Api.Maintenance.Backups;
 using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Metadata;
-using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Backups;
 
