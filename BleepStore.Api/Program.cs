@@ -2,5 +2,5 @@ using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
 
-NativeHeap.Bound();
-return await CommandLineRun.RunAsync(args, EnvironmentSettings.OfProcess(), Console.Out, Console.Error);
+NativeHeap.ApplyLimits();
+return await CommandLineApp.RunAsync(args, EnvironmentSettings.GetProcessVariables(), Console.Out, Console.Error);

@@ -9,7 +9,7 @@ namespace BleepStore.AppHost;
 /// </summary>
 internal sealed record HostSettings
 {
-    private const int StandardDashboardPort = 15000;
+    private const int DefaultDashboardPort = 15000;
     private const int MaxShutdownSeconds = 3600;
 
     /// <summary>The name of the profile to run.</summary>
@@ -43,7 +43,7 @@ internal sealed record HostSettings
     /// <exception cref="SettingException">A value is invalid or a port is in use.</exception>
     public static HostSettings Read(string[] args)
     {
-        var configuration = new ConfigurationBuilder().AddEnvironmentVariables().AddCommandLine(Pair(args)).Build();
+        var configuration = new ConfigurationBuilder().AddEnvironmentVariables().AddCommandLine(NormalizeSwitches(args)).Build();
         var isPublishing = configuration["publisher"] is not null || configuration["operation"] == "publish";
         var settings = new HostSettings
         {
@@ -70,16 +70,16 @@ internal sealed record HostSettings
     public HostSettings WithFreePorts() => this with { S3Port = LoopbackPort.Claim(0, "s3:port"), AdminPort = AdminPort is null ? null : LoopbackPort.Claim(0, "admin:port") };
 
     /// <summary>Returns a copy with a different data directory.</summary>
-    public HostSettings In(string directory) => this with { DataDirectory = directory };
+    public HostSettings WithDataDirectory(string directory) => this with { DataDirectory = directory };
 
     /// <summary>Creates the Aspire options. The dashboard uses plain HTTP on loopback and requires no token, even without a launch profile.</summary>
     public DistributedApplicationOptions ToOptions(string[] args)
     {
-        List<string> all = [.. Pair(args), "--DcpPublisher:WaitForResourceCleanup=true"];
+        List<string> all = [.. NormalizeSwitches(args), "--DcpPublisher:WaitForResourceCleanup=true"];
         if (DashboardPort is { } port)
         {
             // The user's environment variables override these defaults.
-            string[] standard =
+            string[] fallback =
             [
                 "ASPIRE_DASHBOARD_UNSECURED_ALLOW_ANONYMOUS=true",
                 "ASPIRE_ALLOW_UNSECURED_TRANSPORT=true",
@@ -90,11 +90,11 @@ internal sealed record HostSettings
 
             // The dashboard listens only on loopback, so suppress its unsecured telemetry warning. It reads this setting from the environment.
             Environment.SetEnvironmentVariable("DASHBOARD__OTLP__SUPPRESSUNSECUREDTELEMETRYMESSAGE", "true");
-            all.AddRange(standard.Where(setting => Environment.GetEnvironmentVariable(setting.Split('=')[0]) is null).Select(setting => "--" + setting));
+            all.AddRange(fallback.Where(setting => Environment.GetEnvironmentVariable(setting.Split('=')[0]) is null).Select(setting => "--" + setting));
         }
 
-        if (StartingCommand.FindProcessId() is { } starter)
-            all.Add(string.Create(CultureInfo.InvariantCulture, $"--ASPIRE_CLI_PID={starter}"));
+        if (ParentProcess.FindProcessId() is { } parentId)
+            all.Add(string.Create(CultureInfo.InvariantCulture, $"--ASPIRE_CLI_PID={parentId}"));
 
         return new()
         {
@@ -107,19 +107,19 @@ internal sealed record HostSettings
     }
 
     /// <summary>Gives <c>--no-dashboard</c> an explicit value so that it does not consume the next argument.</summary>
-    private static string[] Pair(string[] args) => [.. args.Select(argument => argument == "--no-dashboard" ? "--no-dashboard=true" : argument)];
+    private static string[] NormalizeSwitches(string[] args) => [.. args.Select(argument => argument == "--no-dashboard" ? "--no-dashboard=true" : argument)];
 
     private static bool? ReadSwitch(string? text, string setting)
         => text is null ? null : bool.TryParse(text, out var value) ? value : throw new SettingException($"Invalid value '{text}' for {setting}. Use true or false.");
 
-    private static int ReadPort(IConfiguration configuration, string setting, string serversOwn, string standard)
-        => LoopbackPort.Claim(LoopbackPort.Parse(configuration[setting] ?? configuration[serversOwn] ?? standard, setting), setting);
+    private static int ReadPort(IConfiguration configuration, string setting, string serverKey, string fallback)
+        => LoopbackPort.Claim(LoopbackPort.Parse(configuration[setting] ?? configuration[serverKey] ?? fallback, setting), setting);
 
     /// <summary>Falls back to a free port if no port was specified and the default is in use.</summary>
-    private static int ReadDashboardPort(string? wanted)
-        => wanted is null
-            ? LoopbackPort.Find(StandardDashboardPort) ?? LoopbackPort.Claim(0, "dashboard:port")
-            : LoopbackPort.Claim(LoopbackPort.Parse(wanted, "dashboard:port"), "dashboard:port");
+    private static int ReadDashboardPort(string? requested)
+        => requested is null
+            ? LoopbackPort.Find(DefaultDashboardPort) ?? LoopbackPort.Claim(0, "dashboard:port")
+            : LoopbackPort.Claim(LoopbackPort.Parse(requested, "dashboard:port"), "dashboard:port");
 
     private static TimeSpan? ReadShutdownTimeout(string? seconds)
         => seconds is null ? null

@@ -18,7 +18,7 @@ internal static class LoopbackPort
     /// <exception cref="SettingException">The port is unavailable.</exception>
     public static int Claim(int port, string setting)
         => Find(port) ?? throw new SettingException(
-            $"Port {port} is already in use. Choose another with --{setting} N, or use 0 to select a free port.", SettingException.TakenPort);
+            $"Port {port} is already in use. Choose another with --{setting} N, or use 0 to select a free port.", SettingException.PortUnavailable);
 
     /// <summary>Returns the port, or null if it is in use. Port 0 selects a free port.</summary>
     public static int? Find(int port)
@@ -36,7 +36,7 @@ internal static class LoopbackPort
         }
         catch (SocketException e)
         {
-            throw new SettingException($"Failed to bind port {port}: {e.Message}", SettingException.TakenPort);
+            throw new SettingException($"Failed to bind port {port}: {e.Message}", SettingException.PortUnavailable);
         }
     }
 }

@@ -33,14 +33,14 @@ internal static class Profiles
 
     /// <summary>Adds a standalone server that publishes events to message brokers.</summary>
     private static void AddEvents(IDistributedApplicationBuilder builder, HostSettings settings)
-        => builder.AddStore(Store, settings).Tell(builder.AddBrokers(settings));
+        => builder.AddStore(Store, settings).PublishTo(builder.AddBrokers(settings));
 
     /// <summary>Combines the other profiles: a cluster with message brokers, the gateways and the cloud-backed servers.</summary>
     private static void AddFull(IDistributedApplicationBuilder builder, HostSettings settings)
     {
         var brokers = builder.AddBrokers(settings);
-        foreach (var machine in builder.AddCluster(settings))
-            machine.Tell(brokers);
+        foreach (var node in builder.AddCluster(settings))
+            node.PublishTo(brokers);
 
         builder.AddGateways(settings.WithFreePorts(), "gateway");
         builder.AddClouds(settings.WithFreePorts(), "cloud");

@@ -29,8 +29,8 @@ public static class BleepStoreBuilderExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         var secret = secretKey?.Resource
             ?? ParameterResourceBuilderExtensions.CreateDefaultPasswordParameter(builder, $"{name}-secret-key", special: false);
-        var resource = new BleepStoreResource(name, BleepStoreServerProgram.Command, builder.AppHostDirectory, accessKey?.Resource, secret);
-        return builder.AddInItsShape(resource)
+        var resource = new BleepStoreResource(name, BleepStoreServerLocator.Command, builder.AppHostDirectory, accessKey?.Resource, secret);
+        return builder.AddExecutableOrContainer(resource)
             .WithServerEndpoint(BleepStoreResource.S3EndpointName, port, S3Port)
             .WithUrlForEndpoint(BleepStoreResource.S3EndpointName, url => url.DisplayText = "S3 endpoint")
             .WithUrlForEndpoint(BleepStoreResource.S3EndpointName, _ => new() { Url = "/docs", DisplayText = "Swagger UI" })
@@ -68,8 +68,8 @@ public static class BleepStoreBuilderExtensions
 
         // Aspire propagates state to child resources only for containers.
         builder
-            .OnResourceReady((_, ready, _) => TellStateAsync(ready.Services, bucket, KnownResourceStates.Running))
-            .OnResourceStopped((_, stopped, _) => TellStateAsync(stopped.Services, bucket, KnownResourceStates.Exited));
+            .OnResourceReady((_, ready, _) => PublishStateAsync(ready.Services, bucket, KnownResourceStates.Running))
+            .OnResourceStopped((_, stopped, _) => PublishStateAsync(stopped.Services, bucket, KnownResourceStates.Exited));
         return builder.ApplicationBuilder.AddResource(bucket).WithIconName("Folder");
     }
 
@@ -87,10 +87,10 @@ public static class BleepStoreBuilderExtensions
         return builder;
     }
 
-    private static Task TellStateAsync(IServiceProvider services, BleepStoreBucketResource bucket, string state)
+    private static Task PublishStateAsync(IServiceProvider services, BleepStoreBucketResource bucket, string state)
         => services.GetRequiredService<ResourceNotificationService>().PublishUpdateAsync(bucket, snapshot => snapshot with { State = state });
 
-    private static IResourceBuilder<BleepStoreResource> AddInItsShape(this IDistributedApplicationBuilder builder, BleepStoreResource resource)
+    private static IResourceBuilder<BleepStoreResource> AddExecutableOrContainer(this IDistributedApplicationBuilder builder, BleepStoreResource resource)
     {
         if (builder.ExecutionContext.IsPublishMode)
         {
@@ -99,7 +99,7 @@ public static class BleepStoreBuilderExtensions
             return builder.CreateResourceBuilder(resource);
         }
 
-        return builder.AddResource(resource).WithArgs(BleepStoreServerProgram.Find(builder.AppHostAssembly), "serve");
+        return builder.AddResource(resource).WithArgs(BleepStoreServerLocator.Find(builder.AppHostAssembly), "serve");
     }
 
     private static IResourceBuilder<BleepStoreResource> WithServerEndpoint(

@@ -48,17 +48,17 @@ internal static class BleepStoreCommands
         => context.ResourceSnapshot.HealthStatus is HealthStatus.Healthy ? ResourceCommandState.Enabled : ResourceCommandState.Disabled;
 
     private static async Task<ExecuteCommandResult> SendAsync(
-        BleepStoreResource store, EndpointReference endpoint, HttpMethod method, string path, string done, ExecuteCommandContext context)
+        BleepStoreResource store, EndpointReference endpoint, HttpMethod method, string path, string successMessage, ExecuteCommandContext context)
     {
         using var http = new HttpClient();
         using var request = new HttpRequestMessage(method, new Uri(new Uri(endpoint.Url), path));
         await SignAsync(request, store, context.CancellationToken);
         try
         {
-            using var answer = await http.SendAsync(request, context.CancellationToken);
-            return answer.IsSuccessStatusCode
-                ? CommandResults.Success(done)
-                : CommandResults.Failure($"{(int)answer.StatusCode}: {MessageOf(await answer.Content.ReadAsStringAsync(context.CancellationToken))}");
+            using var response = await http.SendAsync(request, context.CancellationToken);
+            return response.IsSuccessStatusCode
+                ? CommandResults.Success(successMessage)
+                : CommandResults.Failure($"{(int)response.StatusCode}: {GetErrorMessage(await response.Content.ReadAsStringAsync(context.CancellationToken))}");
         }
         catch (HttpRequestException e)
         {
@@ -86,15 +86,15 @@ internal static class BleepStoreCommands
     }
 
     /// <summary>Extracts the message from an S3 error. Admin API responses are returned unchanged.</summary>
-    private static string MessageOf(string answer)
+    private static string GetErrorMessage(string response)
     {
         try
         {
-            return XDocument.Parse(answer).Root?.Element("Message")?.Value ?? answer;
+            return XDocument.Parse(response).Root?.Element("Message")?.Value ?? response;
         }
         catch (XmlException)
         {
-            return answer;
+            return response;
         }
     }
 }

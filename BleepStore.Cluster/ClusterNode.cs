@@ -17,81 +17,81 @@ namespace BleepStore.Cluster;
 /// <summary>The local cluster node: a metadata replica that follows the commit log in etcd, and this node's share of the blobs.</summary>
 internal sealed class ClusterNode : IAsyncDisposable
 {
-    private static readonly TimeSpan LookForMembers = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MembershipPollInterval = TimeSpan.FromSeconds(2);
 
     private readonly ClusterSettings _settings;
     private readonly ClusterCertificates _certificates;
-    private readonly Action<string> _say;
+    private readonly Action<string> _logMessage;
     private readonly PeerServer _server;
     private readonly EtcdProcess? _etcd;
     private readonly IMembership _membership;
-    private readonly PeerCopies _copies;
-    private readonly CancellationTokenSource _ended = new();
-    private readonly Task _following;
+    private readonly PeerReplicas _peerReplicas;
+    private readonly CancellationTokenSource _shutdown = new();
+    private readonly Task _membershipLoop;
     private volatile ReplicatedObjectStorage? _storage;
-    private volatile RowCopy? _rows;
+    private volatile MetadataReplica? _replica;
 
-    private ClusterNode(ClusterSettings settings, ClusterCertificates certificates, PeerServer server, EtcdProcess? etcd, IMembership membership, TimeProvider time, Action<string> say)
+    private ClusterNode(ClusterSettings settings, ClusterCertificates certificates, PeerServer server, EtcdProcess? etcd, IMembership membership, TimeProvider time, Action<string> logMessage)
     {
-        (_settings, _certificates, _server, _etcd, _membership, _say) = (settings, certificates, server, etcd, membership, say);
-        _copies = new PeerCopies(KnownMachines.OthersOf(settings), certificates, time);
-        _following = FollowMembersAsync(time);
+        (_settings, _certificates, _server, _etcd, _membership, _logMessage) = (settings, certificates, server, etcd, membership, logMessage);
+        _peerReplicas = new PeerReplicas(PeerRegistry.GetPeers(settings), certificates, time);
+        _membershipLoop = PollMembershipAsync(time);
     }
 
     /// <summary>Starts the node and joins the cluster.</summary>
     /// <param name="hasBlobs">True if the node has served this store before.</param>
-    /// <param name="bringsStore">True if a standalone store on this node is being converted to a cluster.</param>
-    /// <param name="say">Receives log messages.</param>
+    /// <param name="isConverting">True if a standalone store on this node is being converted to a cluster.</param>
+    /// <param name="logMessage">Receives log messages.</param>
     /// <param name="fatal">Called once if the node is removed from the cluster.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The node disposes them.")]
     public static async Task<ClusterNode> StartAsync(
-        ClusterSettings settings, bool hasBlobs, bool bringsStore, TimeProvider time, Action<string> say, Action<string> fatal, CancellationToken cancellationToken)
+        ClusterSettings settings, bool hasBlobs, bool isConverting, TimeProvider time, Action<string> logMessage, Action<string> fatal, CancellationToken cancellationToken)
     {
         var certificates = ClusterCertificates.Create(settings.Secret, settings.Self.Host, time.GetUtcNow());
         var server = await PeerServer.StartAsync(settings, certificates, () => IsNew(settings), cancellationToken);
-        if (settings.Discovery is { } discovery && KnownMachines.OthersOf(settings).IsEmpty)
+        if (settings.Discovery is { } discovery && PeerRegistry.GetPeers(settings).IsEmpty)
         {
-            KnownMachines.Remember(settings, await new DnsPeerFinder(discovery).FindOthersAsync(settings, certificates, time, say, cancellationToken));
+            PeerRegistry.Save(settings, await new DnsPeerFinder(discovery).FindOthersAsync(settings, certificates, time, logMessage, cancellationToken));
         }
 
-        settings = settings.Discovery is null ? settings : settings with { Others = KnownMachines.OthersOf(settings) };
+        settings = settings.Discovery is null ? settings : settings with { Others = PeerRegistry.GetPeers(settings) };
         if (settings.Etcd is null)
         {
-            var members = new EtcdMembership([settings.Self, .. KnownMachines.OthersOf(settings)], certificates);
-            return new ClusterNode(settings, certificates, server, new EtcdProcess(settings, certificates, hasBlobs, time, say, fatal), members, time, say);
+            var members = new EtcdMembership([settings.Self, .. PeerRegistry.GetPeers(settings)], certificates);
+            return new ClusterNode(settings, certificates, server, new EtcdProcess(settings, certificates, hasBlobs, time, logMessage, fatal), members, time, logMessage);
         }
 
-        var listed = new ListedMembership(settings, settings.Etcd, fatal);
-        await listed.JoinAsync(hasBlobs, bringsStore, time, say, cancellationToken);
-        return new ClusterNode(settings, certificates, server, etcd: null, listed, time, say);
+        var listed = new ExternalEtcdMembership(settings, settings.Etcd, fatal);
+        await listed.JoinAsync(hasBlobs, isConverting, time, logMessage, cancellationToken);
+        return new ClusterNode(settings, certificates, server, etcd: null, listed, time, logMessage);
     }
 
     /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
-    public static bool IsNew(ClusterSettings settings) => settings.Etcd is null ? EtcdProcess.IsNew(settings) : ListedMembership.IsNew(settings);
+    public static bool IsNew(ClusterSettings settings) => settings.Etcd is null ? EtcdProcess.IsNew(settings) : ExternalEtcdMembership.IsNew(settings);
 
     /// <summary>True if this node knows of other nodes, from which it can refill empty storage.</summary>
-    public bool HasPeers => !KnownMachines.OthersOf(_settings).IsEmpty;
+    public bool HasPeers => !PeerRegistry.GetPeers(_settings).IsEmpty;
 
     /// <summary>Marks a stopped node to restart as a single-node cluster.</summary>
     /// <exception cref="ClusterChangeException">The node has no cluster metadata.</exception>
     public static void Recover(ClusterSettings settings)
     {
-        var rows = new RowFolder(settings.ReplicaDirectory);
+        var rows = new ReplicaDirectory(settings.ReplicaDirectory);
         if (!rows.HasRows)
         {
             throw new ClusterChangeException($"No cluster metadata was found in {settings.ReplicaDirectory}.");
         }
 
         rows.Recover();
-        KnownMachines.Forget(settings);
+        PeerRegistry.Clear(settings);
     }
 
     /// <summary>Opens the metadata for a CLI command, whether or not the local server is running.</summary>
     [SuppressMessage("Reliability", "CA2000", Justification = "Connections use the certificates for the life of the process.")]
-    public static IRowStore OpenRowsOf(ClusterSettings settings, TimeProvider time)
+    public static IRowStore OpenRowsForCommand(ClusterSettings settings, TimeProvider time)
     {
         var certificates = ClusterCertificates.Create(settings.Secret, settings.Self.Host, time.GetUtcNow());
-        return OpenRows(settings, certificates, new PeerCopies(KnownMachines.OthersOf(settings), certificates, time), mostCommits: null, time, static _ => { });
+        return OpenRows(settings, certificates, new PeerReplicas(PeerRegistry.GetPeers(settings), certificates, time), maxCommits: null, time, static _ => { });
     }
 
     /// <summary>Derives the root key, as 64 hex digits, for a cluster that has none configured.</summary>
@@ -101,26 +101,26 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Opens the cluster metadata for the server.</summary>
     public IRowStore OpenRows(TimeProvider time)
     {
-        var rows = OpenRows(_settings, _certificates, _copies, _settings.SnapshotThreshold, time, _say);
-        _rows = rows.Copy;
-        _server.MapRows(new ReplicaEndpoint(rows.Copy).HandleAsync);
+        var rows = OpenRows(_settings, _certificates, _peerReplicas, _settings.SnapshotThreshold, time, _logMessage);
+        _replica = rows.Replica;
+        _server.MapRows(new ReplicaEndpoint(rows.Replica).HandleAsync);
         return rows;
     }
 
     /// <summary>Wraps the local storage so that blobs are replicated across the cluster.</summary>
     public async Task<IObjectStorage> ReplicateAsync(LocalObjectStorage local, TimeProvider time, CancellationToken cancellationToken)
     {
-        _storage = ReplicatedObjectStorage.Start(_settings, _certificates, local, _server, time, _say);
-        await UseMembersAsync(cancellationToken);
+        _storage = ReplicatedObjectStorage.Start(_settings, _certificates, local, _server, time, _logMessage);
+        await RefreshMembershipAsync(cancellationToken);
         return _storage;
     }
 
     /// <summary>Queries the status of every node.</summary>
-    public async Task<ClusterStatus> DescribeAsync(CancellationToken cancellationToken)
+    public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken)
     {
-        var members = await _membership.FindAsync(cancellationToken) ?? [.. _settings.All.Select(peer => new ClusterMember(Number: 0, peer, HasServed: true))];
-        var rows = await Task.WhenAll(members.Select(async member => member.Peer.Addr == _settings.Self.Addr ? _rows?.Describe() : await _copies.FindAsync(member.Peer, cancellationToken)));
-        return await _membership.DescribeAsync(_settings.Self, members, [.. rows], cancellationToken);
+        var members = await _membership.FindAsync(cancellationToken) ?? [.. _settings.All.Select(peer => new ClusterMember(MemberId: 0, peer, HasStarted: true))];
+        var rows = await Task.WhenAll(members.Select(async member => member.Peer.Addr == _settings.Self.Addr ? _replica?.GetStatus() : await _peerReplicas.FindAsync(member.Peer, cancellationToken)));
+        return await _membership.GetStatusAsync(_settings.Self, members, [.. rows], cancellationToken);
     }
 
     /// <summary>Writes the local metadata replica to a SQLite file.</summary>
@@ -128,8 +128,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     public async Task<ClusterSnapshot> TakeSnapshotAsync(CancellationToken cancellationToken)
     {
         var path = Path.Join(_settings.Directory, "snapshot.db");
-        var rows = _rows?.View.FindPast(0) ?? throw new ClusterChangeException("This node has no metadata yet.");
-        var status = await DescribeAsync(cancellationToken);
+        var rows = _replica?.View.FindPast(0) ?? throw new ClusterChangeException("This node has no metadata yet.");
+        var status = await GetStatusAsync(cancellationToken);
         try
         {
             File.Delete(path + ".new");
@@ -154,7 +154,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             throw new ClusterChangeException($"{peer.Addr} is already a cluster member.");
         }
 
-        if (members.FirstOrDefault(member => !member.HasServed) is { } expected)
+        if (members.FirstOrDefault(member => !member.HasStarted) is { } expected)
         {
             throw new ClusterChangeException($"{expected.Peer.Addr} was added but has not started. Start or remove it first.");
         }
@@ -184,7 +184,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         if (!isForced)
         {
             var incomplete = _storage is null ? [] : await _storage.FindIncompleteAsync(leaving.Peer, cancellationToken);
-            incomplete = incomplete.IsEmpty && _rows is { } rows ? await _copies.FindBehindAsync(rows.Sync(), leaving.Peer, cancellationToken) : incomplete;
+            incomplete = incomplete.IsEmpty && _replica is { } rows ? await _peerReplicas.FindBehindAsync(rows.Sync(), leaving.Peer, cancellationToken) : incomplete;
             if (!incomplete.IsEmpty)
             {
                 return new ClusterRemoval("copying", incomplete);
@@ -192,29 +192,29 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
 
         await ChangeAsync(() => _membership.RemoveAsync(leaving, cancellationToken));
-        await UseMembersAsync(cancellationToken);
+        await RefreshMembershipAsync(cancellationToken);
         return new ClusterRemoval("removed", []);
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _ended.CancelAsync();
-        await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _shutdown.CancelAsync();
+        await _membershipLoop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _server.DisposeAsync();
         _etcd?.Dispose();
         _membership.Dispose();
-        _copies.Dispose();
+        _peerReplicas.Dispose();
         _certificates.Dispose();
-        _ended.Dispose();
+        _shutdown.Dispose();
     }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The store owns its log.")]
-    private static ReplicatedRowStore OpenRows(ClusterSettings settings, ClusterCertificates certificates, PeerCopies copies, int? mostCommits, TimeProvider time, Action<string> say)
+    private static ReplicatedRowStore OpenRows(ClusterSettings settings, ClusterCertificates certificates, PeerReplicas replicas, int? maxCommits, TimeProvider time, Action<string> logMessage)
     {
-        var members = KnownMachines.OthersOf(settings).Select(peer => peer.EtcdClient).Prepend(settings.Self.EtcdClient);
+        var members = PeerRegistry.GetPeers(settings).Select(peer => peer.EtcdClient).Prepend(settings.Self.EtcdClient);
         var etcd = settings.Etcd ?? new EtcdOptions([.. members], Tls: certificates.ClientOptions);
-        return ReplicatedRowStore.Open(new EtcdLog(etcd, time), copies, settings.ReplicaDirectory, mostCommits, time, say);
+        return ReplicatedRowStore.Open(new EtcdLog(etcd, time), replicas, settings.ReplicaDirectory, maxCommits, time, logMessage);
     }
 
     private static async Task ChangeAsync(Func<Task> change)
@@ -232,36 +232,36 @@ internal sealed class ClusterNode : IAsyncDisposable
     private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)
         => await _membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
 
-    private async Task FollowMembersAsync(TimeProvider time)
+    private async Task PollMembershipAsync(TimeProvider time)
     {
         while (true)
         {
-            await Task.Delay(LookForMembers, time, _ended.Token);
-            await UseMembersAsync(_ended.Token);
+            await Task.Delay(MembershipPollInterval, time, _shutdown.Token);
+            await RefreshMembershipAsync(_shutdown.Token);
         }
     }
 
     /// <summary>Refreshes the peer list and promotes learners that have caught up.</summary>
-    private async Task UseMembersAsync(CancellationToken cancellationToken)
+    private async Task RefreshMembershipAsync(CancellationToken cancellationToken)
     {
         if (await _membership.FindAsync(cancellationToken) is { } members && members.Any(member => member.Peer.EtcdPeer == _settings.Self.EtcdPeer))
         {
             ImmutableArray<ClusterMember> otherMembers = [.. members.Where(member => member.Peer.Id.Length > 0 && member.Peer.EtcdPeer != _settings.Self.EtcdPeer)];
-            _copies.Use(otherMembers);
-            foreach (var learner in otherMembers.Where(member => member is { HasServed: true, IsLearning: true }))
+            _peerReplicas.SetPeers(otherMembers);
+            foreach (var learner in otherMembers.Where(member => member is { HasStarted: true, IsLearner: true }))
             {
                 // A voter must have a full replica, because the log may have been compacted.
-                if (await _copies.FindAsync(learner.Peer, cancellationToken) is { Synced: > 0 })
+                if (await _peerReplicas.FindAsync(learner.Peer, cancellationToken) is { Synced: > 0 })
                 {
                     await _membership.TryPromoteAsync(learner, cancellationToken);
                 }
             }
 
             ImmutableArray<ClusterPeer> others = [.. otherMembers.Select(member => member.Peer)];
-            _storage?.Use(others);
+            _storage?.SetPeers(others);
             try
             {
-                KnownMachines.Remember(_settings, others);
+                PeerRegistry.Save(_settings, others);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -22,7 +22,7 @@ internal sealed class SqliteDatabase : IDisposable
     public int Changes => raw.sqlite3_changes(Handle);
 
     /// <summary>Called when SQLite reports a failed fsync, before the error is thrown.</summary>
-    public Action<SqliteEngineException>? OnFailedSync { get; set; }
+    public Action<SqliteException>? OnFailedSync { get; set; }
 
     /// <summary>Returns true if the database has a WAL that may contain commits.</summary>
     public static bool HasWal(string path) => new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
@@ -34,11 +34,11 @@ internal sealed class SqliteDatabase : IDisposable
     public static SqliteDatabase OpenReadOnly(string path, TimeSpan busyTimeout)
     {
         // If there is no WAL, opening the database as immutable keeps SQLite from creating one.
-        return HasWal(path) ? Open(path, UriOf(path), raw.SQLITE_OPEN_READONLY | raw.SQLITE_OPEN_URI, busyTimeout) : OpenAlone(path);
+        return HasWal(path) ? Open(path, UriOf(path), raw.SQLITE_OPEN_READONLY | raw.SQLITE_OPEN_URI, busyTimeout) : OpenImmutable(path);
     }
 
     /// <summary>Opens only the database file, read-only, ignoring its WAL.</summary>
-    public static SqliteDatabase OpenAlone(string path)
+    public static SqliteDatabase OpenImmutable(string path)
         => Open(path, UriOf(path) + "?immutable=1", raw.SQLITE_OPEN_READONLY | raw.SQLITE_OPEN_URI, TimeSpan.Zero);
 
     private static string UriOf(string path) => $"file:{Uri.EscapeDataString(path).Replace("%2F", "/", StringComparison.Ordinal)}";
@@ -51,7 +51,7 @@ internal sealed class SqliteDatabase : IDisposable
         if (code != raw.SQLITE_OK)
         {
             database.Dispose();
-            throw new SqliteEngineException(code, $"failed to open {path}");
+            throw new SqliteException(code, $"failed to open {path}");
         }
 
         raw.sqlite3_extended_result_codes(handle, 1);
@@ -129,9 +129,9 @@ internal sealed class SqliteDatabase : IDisposable
         }
     }
 
-    public SqliteEngineException Error(int code)
+    public SqliteException Error(int code)
     {
-        var error = new SqliteEngineException(code == raw.SQLITE_ERROR ? raw.sqlite3_extended_errcode(Handle) : code, raw.sqlite3_errmsg(Handle).utf8_to_string());
+        var error = new SqliteException(code == raw.SQLITE_ERROR ? raw.sqlite3_extended_errcode(Handle) : code, raw.sqlite3_errmsg(Handle).utf8_to_string());
         if (error.IsFailedSync)
         {
             OnFailedSync?.Invoke(error);

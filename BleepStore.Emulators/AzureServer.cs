@@ -15,15 +15,15 @@ internal sealed class AzureServer : IAsyncDisposable
 
     private const string Account = "devstoreaccount1";
     private const string Root = $"/{Account}/{Container}";
-    private const int MostPerPage = 10;
+    private const int MaxPageSize = 10;
 
     private readonly Lock _gate = new();
-    private readonly List<Stored> _versions = [];
+    private readonly List<BlobVersion> _versions = [];
     private readonly Dictionary<(string Name, string Block), byte[]> _blocks = [];
     private readonly WebApplication _server;
     private DateTime _last = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);
 
-    private AzureServer(int port) => _server = LoopbackServer.Create(port, AnswerAsync);
+    private AzureServer(int port) => _server = LoopbackServer.Create(port, HandleAsync);
 
     /// <summary>The loopback port. The account name is the standard <c>devstoreaccount1</c>.</summary>
     public int Port { get; private set; }
@@ -40,7 +40,7 @@ internal sealed class AzureServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
-    private static async Task RefuseAsync(HttpContext context, int status, string code)
+    private static async Task WriteErrorAsync(HttpContext context, int status, string code)
     {
         context.Response.StatusCode = status;
         context.Response.Headers["x-ms-error-code"] = code;
@@ -58,11 +58,11 @@ internal sealed class AzureServer : IAsyncDisposable
         return body.ToArray();
     }
 
-    private static Dictionary<string, string> MetadataOf(HttpContext context)
+    private static Dictionary<string, string> ReadMetadata(HttpContext context)
         => context.Request.Headers.Where(header => header.Key.StartsWith("x-ms-meta-", StringComparison.OrdinalIgnoreCase))
             .ToDictionary(header => header.Key["x-ms-meta-".Length..], header => header.Value.ToString(), StringComparer.OrdinalIgnoreCase);
 
-    private static void Describe(HttpContext context, Stored found)
+    private static void Describe(HttpContext context, BlobVersion found)
     {
         var headers = context.Response.Headers;
         (headers.ETag, headers.LastModified) = (found.Tag, found.At.ToString("R", CultureInfo.InvariantCulture));
@@ -79,7 +79,7 @@ internal sealed class AzureServer : IAsyncDisposable
         }
     }
 
-    private static XElement ToXml(Stored found, bool withVersions) => new(
+    private static XElement ToXml(BlobVersion found, bool withVersions) => new(
         "Blob",
         new XElement("Name", found.Name),
         withVersions ? new XElement("VersionId", found.Version) : null,
@@ -92,17 +92,17 @@ internal sealed class AzureServer : IAsyncDisposable
             new XElement("BlobType", "BlockBlob")),
         new XElement("Metadata", found.Metadata.Select(tag => new XElement(tag.Key, tag.Value))));
 
-    private Task AnswerAsync(HttpContext context)
+    private Task HandleAsync(HttpContext context)
     {
         var path = Uri.UnescapeDataString(context.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpRequestFeature>()!.RawTarget.Split('?')[0]);
         if (path == Root)
         {
-            return HttpMethods.IsGet(context.Request.Method) ? ListAsync(context) : RefuseAsync(context, 409, "ContainerAlreadyExists");
+            return HttpMethods.IsGet(context.Request.Method) ? ListAsync(context) : WriteErrorAsync(context, 409, "ContainerAlreadyExists");
         }
 
         if (!path.StartsWith(Root + "/", StringComparison.Ordinal))
         {
-            return RefuseAsync(context, 404, "ContainerNotFound");
+            return WriteErrorAsync(context, 404, "ContainerNotFound");
         }
 
         var name = path[(Root.Length + 1)..];
@@ -114,7 +114,7 @@ internal sealed class AzureServer : IAsyncDisposable
         string? version = context.Request.Query["versionid"];
         if (Find(name, version) is not { } found)
         {
-            return RefuseAsync(context, 404, "BlobNotFound");
+            return WriteErrorAsync(context, 404, "BlobNotFound");
         }
 
         if (HttpMethods.IsDelete(context.Request.Method))
@@ -131,7 +131,7 @@ internal sealed class AzureServer : IAsyncDisposable
         return Results.Bytes(found.Bytes, "application/octet-stream", enableRangeProcessing: true).ExecuteAsync(context);
     }
 
-    private Stored? Find(string name, string? version)
+    private BlobVersion? Find(string name, string? version)
     {
         lock (_gate)
         {
@@ -139,13 +139,13 @@ internal sealed class AzureServer : IAsyncDisposable
         }
     }
 
-    private Task DeleteAsync(HttpContext context, Stored found, string? version)
+    private Task DeleteAsync(HttpContext context, BlobVersion found, string? version)
     {
         lock (_gate)
         {
             if (context.Request.Headers.IfMatch is [{ } tag] && tag != found.Tag)
             {
-                return RefuseAsync(context, 412, "ConditionNotMet");
+                return WriteErrorAsync(context, 412, "ConditionNotMet");
             }
 
             if (version is null)
@@ -154,7 +154,7 @@ internal sealed class AzureServer : IAsyncDisposable
             }
             else if (found.IsCurrent)
             {
-                return RefuseAsync(context, 403, "OperationNotAllowedOnRootBlob");
+                return WriteErrorAsync(context, 403, "OperationNotAllowedOnRootBlob");
             }
             else
             {
@@ -170,7 +170,7 @@ internal sealed class AzureServer : IAsyncDisposable
     {
         var body = await ReadAsync(context);
         string? source = context.Request.Headers["x-ms-copy-source"];
-        var metadata = MetadataOf(context);
+        var metadata = ReadMetadata(context);
         switch (context.Request.Query["comp"].FirstOrDefault())
         {
             case "block":
@@ -190,12 +190,12 @@ internal sealed class AzureServer : IAsyncDisposable
 
                 break;
             case null when source is not null:
-                var place = new Uri(source);
-                var original = Uri.UnescapeDataString(place.AbsolutePath)[(Root.Length + 1)..];
-                var wanted = Microsoft.AspNetCore.WebUtilities.QueryHelpers.ParseQuery(place.Query).TryGetValue("versionid", out var version) ? version.ToString() : null;
-                if (Find(original, wanted) is not { } copied)
+                var sourceUri = new Uri(source);
+                var original = Uri.UnescapeDataString(sourceUri.AbsolutePath)[(Root.Length + 1)..];
+                var sourceVersion = Microsoft.AspNetCore.WebUtilities.QueryHelpers.ParseQuery(sourceUri.Query).TryGetValue("versionid", out var version) ? version.ToString() : null;
+                if (Find(original, sourceVersion) is not { } copied)
                 {
-                    await RefuseAsync(context, 404, "BlobNotFound");
+                    await WriteErrorAsync(context, 404, "BlobNotFound");
                     return;
                 }
 
@@ -205,7 +205,7 @@ internal sealed class AzureServer : IAsyncDisposable
 
         if (Add(name, body, metadata, mustBeNew: context.Request.Headers.IfNoneMatch == "*", isCopy: source is not null) is not { } added)
         {
-            await RefuseAsync(context, 409, "BlobAlreadyExists");
+            await WriteErrorAsync(context, 409, "BlobAlreadyExists");
             return;
         }
 
@@ -213,7 +213,7 @@ internal sealed class AzureServer : IAsyncDisposable
         context.Response.StatusCode = source is null ? 201 : 202;
     }
 
-    private Stored? Add(string name, byte[] bytes, Dictionary<string, string> metadata, bool mustBeNew, bool isCopy)
+    private BlobVersion? Add(string name, byte[] bytes, Dictionary<string, string> metadata, bool mustBeNew, bool isCopy)
     {
         lock (_gate)
         {
@@ -228,7 +228,7 @@ internal sealed class AzureServer : IAsyncDisposable
             }
 
             _last += TimeSpan.FromTicks(1);
-            var added = new Stored(name, _last, bytes, metadata, IsCurrent: true, isCopy);
+            var added = new BlobVersion(name, _last, bytes, metadata, IsCurrent: true, isCopy);
             _versions.Add(added);
             return added;
         }
@@ -238,29 +238,29 @@ internal sealed class AzureServer : IAsyncDisposable
     {
         var query = context.Request.Query;
         var (prefix, after, withVersions) = (query["prefix"].ToString(), query["marker"].ToString(), query["include"].ToString().Contains("versions", StringComparison.OrdinalIgnoreCase));
-        Stored[] found;
+        BlobVersion[] found;
         lock (_gate)
         {
             found = [.. _versions.Where(item => item.Name.StartsWith(prefix, StringComparison.Ordinal) && (withVersions || item.IsCurrent))
-                .Where(item => string.CompareOrdinal(item.Place, after) > 0).OrderBy(item => item.Place, StringComparer.Ordinal)];
+                .Where(item => string.CompareOrdinal(item.Marker, after) > 0).OrderBy(item => item.Marker, StringComparer.Ordinal)];
         }
 
         // The service may return fewer results than requested.
-        var page = found.Take(MostPerPage).ToArray();
-        var answer = new XElement(
+        var page = found.Take(MaxPageSize).ToArray();
+        var response = new XElement(
             "EnumerationResults",
             new XElement("Blobs", page.Select(item => ToXml(item, withVersions))),
-            new XElement("NextMarker", page.Length < found.Length ? page[^1].Place : ""));
+            new XElement("NextMarker", page.Length < found.Length ? page[^1].Marker : ""));
         context.Response.ContentType = "application/xml";
-        await context.Response.WriteAsync(answer.ToString(SaveOptions.DisableFormatting), context.RequestAborted);
+        await context.Response.WriteAsync(response.ToString(SaveOptions.DisableFormatting), context.RequestAborted);
     }
 
-    private sealed record Stored(string Name, DateTime At, byte[] Bytes, Dictionary<string, string> Metadata, bool IsCurrent, bool IsCopy)
+    private sealed record BlobVersion(string Name, DateTime At, byte[] Bytes, Dictionary<string, string> Metadata, bool IsCurrent, bool IsCopy)
     {
         public string Version { get; } = At.ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture);
 
         public string Tag { get; } = $"\"0x{At.Ticks:X}\"";
 
-        public string Place => $"{Name}#{Version}";
+        public string Marker => $"{Name}#{Version}";
     }
 }

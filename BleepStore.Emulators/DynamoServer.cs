@@ -13,11 +13,11 @@ namespace BleepStore.Emulators;
 /// </summary>
 internal sealed class DynamoServer : IAsyncDisposable
 {
-    private const int MostItemBytes = 400 << 10;
-    private const int MostTransactionBytes = 4 << 20;
-    private const int MostPageBytes = 1 << 20;
-    private const int MostBatchBytes = 16 << 20;
-    private const int MostActions = 100;
+    private const int MaxItemBytes = 400 << 10;
+    private const int MaxTransactionBytes = 4 << 20;
+    private const int MaxPageBytes = 1 << 20;
+    private const int MaxBatchBytes = 16 << 20;
+    private const int MaxActions = 100;
 
     private static readonly Comparer<string> AsBytes = Comparer<string>.Create(
         static (x, y) => Convert.FromBase64String(x).AsSpan().SequenceCompareTo(Convert.FromBase64String(y)));
@@ -26,7 +26,7 @@ internal sealed class DynamoServer : IAsyncDisposable
     private readonly Dictionary<string, ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, JsonObject>>> _tables = new(StringComparer.Ordinal);
     private readonly WebApplication _server;
 
-    private DynamoServer(int port) => _server = LoopbackServer.Create(port, AnswerAsync);
+    private DynamoServer(int port) => _server = LoopbackServer.Create(port, HandleAsync);
 
     public Uri Endpoint { get; private set; } = null!;
 
@@ -41,7 +41,7 @@ internal sealed class DynamoServer : IAsyncDisposable
     /// A fault injection hook that receives the operation name. Return an error name for HTTP 400, an empty string for HTTP 500, or null to handle
     /// the request normally.
     /// </summary>
-    public Func<string, string?>? Breakage { get; set; }
+    public Func<string, string?>? FaultInjector { get; set; }
 
     /// <summary>Starts the emulator.</summary>
     /// <param name="port">The loopback port, or 0 to select a free port.</param>
@@ -55,7 +55,7 @@ internal sealed class DynamoServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
-    private async Task AnswerAsync(HttpContext context)
+    private async Task HandleAsync(HttpContext context)
     {
         if (HttpMethods.IsGet(context.Request.Method))
         {
@@ -65,10 +65,10 @@ internal sealed class DynamoServer : IAsyncDisposable
 
         var operation = context.Request.Headers["X-Amz-Target"].ToString().Split('.')[^1];
         var request = await JsonSerializer.DeserializeAsync<JsonObject>(context.Request.Body, cancellationToken: context.RequestAborted);
-        JsonObject answer;
-        if (Breakage?.Invoke(operation) is { } fault)
+        JsonObject response;
+        if (FaultInjector?.Invoke(operation) is { } fault)
         {
-            (context.Response.StatusCode, answer) = (fault.Length == 0 ? 500 : 400, new JsonObject { ["__type"] = fault.Length == 0 ? "InternalServerError" : fault, ["message"] = "Injected fault." });
+            (context.Response.StatusCode, response) = (fault.Length == 0 ? 500 : 400, new JsonObject { ["__type"] = fault.Length == 0 ? "InternalServerError" : fault, ["message"] = "Injected fault." });
         }
         else
         {
@@ -77,24 +77,24 @@ internal sealed class DynamoServer : IAsyncDisposable
                 Requests[operation] = Requests.GetValueOrDefault(operation) + 1;
                 try
                 {
-                    answer = Answer(operation, request!);
+                    response = Dispatch(operation, request!);
                 }
-                catch (RefusedException refused)
+                catch (ServiceException error)
                 {
-                    (context.Response.StatusCode, answer) = (400, refused.Answer);
+                    (context.Response.StatusCode, response) = (400, error.Response);
                 }
             }
         }
 
-        var bytes = Encoding.UTF8.GetBytes(answer.ToJsonString());
+        var bytes = Encoding.UTF8.GetBytes(response.ToJsonString());
         context.Response.ContentType = "application/x-amz-json-1.0";
         context.Response.ContentLength = bytes.Length;
         await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
     }
 
-    private JsonObject Answer(string operation, JsonObject request) => operation switch
+    private JsonObject Dispatch(string operation, JsonObject request) => operation switch
     {
-        "DescribeTable" => Find(request) is not null ? new() { ["Table"] = new JsonObject { ["TableStatus"] = "ACTIVE" } } : throw new RefusedException("ResourceNotFoundException"),
+        "DescribeTable" => Find(request) is not null ? new() { ["Table"] = new JsonObject { ["TableStatus"] = "ACTIVE" } } : throw new ServiceException("ResourceNotFoundException"),
         "CreateTable" => CreateTable(request),
         "GetItem" => GetItem(request),
         "PutItem" => PutItem(request),
@@ -102,7 +102,7 @@ internal sealed class DynamoServer : IAsyncDisposable
         "TransactGetItems" => TransactGetItems(request),
         "TransactWriteItems" => TransactWriteItems(request),
         "Query" => Query(request),
-        _ => throw new RefusedException("UnknownOperationException"),
+        _ => throw new ServiceException("UnknownOperationException"),
     };
 
     private ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, JsonObject>>? Find(JsonObject request)
@@ -129,9 +129,9 @@ internal sealed class DynamoServer : IAsyncDisposable
         var table = request["TableName"]!.GetValue<string>();
         var item = request["Item"]!.AsObject();
         CheckItem(item);
-        if (!Holds(request, FindItem(table, item)))
+        if (!EvaluateCondition(request, FindItem(table, item)))
         {
-            throw new RefusedException("ConditionalCheckFailedException");
+            throw new ServiceException("ConditionalCheckFailedException");
         }
 
         WriteUnits += Units(item, 1024);
@@ -143,7 +143,7 @@ internal sealed class DynamoServer : IAsyncDisposable
     {
         var (table, wanted) = request["RequestItems"]!.AsObject().First();
         var keys = wanted!["Keys"]!.AsArray();
-        Require(keys.Count <= MostActions, "Too many items requested for the BatchGetItem call");
+        Require(keys.Count <= MaxActions, "Too many items requested for the BatchGetItem call");
         Require(keys.Select(key => key!.ToJsonString()).Distinct().Count() == keys.Count, "Provided list of item keys contains duplicates");
         var (found, rest, bytes) = (new JsonArray(), new JsonArray(), 0L);
         foreach (var key in keys)
@@ -151,7 +151,7 @@ internal sealed class DynamoServer : IAsyncDisposable
             var item = FindItem(table, key!.AsObject());
             ReadUnits += Units(item, 4096);
             bytes += item is null ? 0 : Size(item);
-            if (bytes > MostBatchBytes)
+            if (bytes > MaxBatchBytes)
             {
                 rest.Add(key.DeepClone());
             }
@@ -171,30 +171,30 @@ internal sealed class DynamoServer : IAsyncDisposable
     private JsonObject TransactGetItems(JsonObject request)
     {
         var gets = request["TransactItems"]!.AsArray();
-        Require(gets.Count <= MostActions, "Member must have length less than or equal to 100");
-        var answers = new JsonArray();
+        Require(gets.Count <= MaxActions, "Member must have length less than or equal to 100");
+        var responses = new JsonArray();
         foreach (var get in gets)
         {
             var item = FindItem(get!["Get"]!["TableName"]!.GetValue<string>(), get["Get"]!["Key"]!.AsObject());
             ReadUnits += 2 * Units(item, 4096);
-            answers.Add(item is null ? new JsonObject() : new JsonObject { ["Item"] = item.DeepClone() });
+            responses.Add(item is null ? new JsonObject() : new JsonObject { ["Item"] = item.DeepClone() });
         }
 
-        return new() { ["Responses"] = answers };
+        return new() { ["Responses"] = responses };
     }
 
     private JsonObject TransactWriteItems(JsonObject request)
     {
         var actions = request["TransactItems"]!.AsArray().Select(action => action!.AsObject().First()).ToList();
-        Require(actions.Count <= MostActions, "Member must have length less than or equal to 100");
+        Require(actions.Count <= MaxActions, "Member must have length less than or equal to 100");
         var targets = actions.Select(action => (Kind: action.Key, Body: action.Value!.AsObject(), Item: (action.Value["Item"] ?? action.Value["Key"])!.AsObject())).ToList();
         Require(targets.Select(target => Text(target.Item, "pk") + " " + Text(target.Item, "sk")).Distinct().Count() == targets.Count, "Transaction request cannot include multiple operations on one item");
         targets.ForEach(target => CheckItem(target.Item));
-        Require(targets.Sum(target => Size(target.Item)) <= MostTransactionBytes, "Transaction request size exceeds 4 MB");
-        var holds = targets.Select(target => Holds(target.Body, FindItem(target.Body["TableName"]!.GetValue<string>(), target.Item))).ToList();
+        Require(targets.Sum(target => Size(target.Item)) <= MaxTransactionBytes, "Transaction request size exceeds 4 MB");
+        var holds = targets.Select(target => EvaluateCondition(target.Body, FindItem(target.Body["TableName"]!.GetValue<string>(), target.Item))).ToList();
         if (holds.Contains(false))
         {
-            throw new RefusedException("TransactionCanceledException")
+            throw new ServiceException("TransactionCanceledException")
             {
                 Reasons = [.. holds.Select(hold => new JsonObject { ["Code"] = hold ? "None" : "ConditionalCheckFailed" })],
             };
@@ -221,7 +221,7 @@ internal sealed class DynamoServer : IAsyncDisposable
         {
             page.Add(item.DeepClone());
             bytes += Size(item);
-            if (page.Count == limit || bytes > MostPageBytes)
+            if (page.Count == limit || bytes > MaxPageBytes)
             {
                 more = new JsonObject { ["pk"] = item["pk"]!.DeepClone(), ["sk"] = item["sk"]!.DeepClone() };
                 break;
@@ -229,13 +229,13 @@ internal sealed class DynamoServer : IAsyncDisposable
         }
 
         ReadUnits += Math.Max(1, Math.Ceiling(bytes / 4096.0));
-        var answer = new JsonObject { ["Items"] = page, ["Count"] = page.Count };
+        var response = new JsonObject { ["Items"] = page, ["Count"] = page.Count };
         if (more is not null)
         {
-            answer["LastEvaluatedKey"] = more;
+            response["LastEvaluatedKey"] = more;
         }
 
-        return answer;
+        return response;
     }
 
     private void Store(string table, JsonObject key, JsonObject? item)
@@ -246,25 +246,25 @@ internal sealed class DynamoServer : IAsyncDisposable
         _tables[table] = partitions.SetItem(partition, item is null ? items.Remove(sort) : items.SetItem(sort, item.DeepClone().AsObject()));
     }
 
-    private static bool Holds(JsonObject request, JsonObject? item) => request["ConditionExpression"]?.GetValue<string>() switch
+    private static bool EvaluateCondition(JsonObject request, JsonObject? item) => request["ConditionExpression"]?.GetValue<string>() switch
     {
         null => true,
         "attribute_not_exists(pk)" => item is null,
         "n = :e" => item?["n"]?["N"]?.GetValue<string>() == request["ExpressionAttributeValues"]![":e"]!["N"]!.GetValue<string>(),
-        var other => throw new RefusedException("ValidationException", $"Unsupported condition expression: {other}"),
+        var other => throw new ServiceException("ValidationException", $"Unsupported condition expression: {other}"),
     };
 
     private static void CheckItem(JsonObject item)
     {
         Require(Convert.FromBase64String(Text(item, "pk")).Length is > 0 and <= 2048, "Size of hashkey has exceeded the maximum size limit of 2048 bytes, or is empty");
         Require(Convert.FromBase64String(Text(item, "sk")).Length is > 0 and <= 1024, "Size of range key has exceeded the maximum size limit of 1024 bytes, or is empty");
-        Require(Size(item) <= MostItemBytes, "Item size has exceeded the maximum allowed size");
+        Require(Size(item) <= MaxItemBytes, "Item size has exceeded the maximum allowed size");
     }
 
     private static void Require(bool holds, string message)
     {
         if (!holds)
-            throw new RefusedException("ValidationException", message);
+            throw new ServiceException("ValidationException", message);
     }
 
     private static string Text(JsonObject item, string name) => item[name]!["B"]!.GetValue<string>();
@@ -274,18 +274,18 @@ internal sealed class DynamoServer : IAsyncDisposable
 
     private static double Units(JsonObject? item, int bytes) => item is null ? 1 : Math.Max(1, Math.Ceiling((double)Size(item) / bytes));
 
-    private sealed class RefusedException(string type, string message = "") : Exception(message)
+    private sealed class ServiceException(string type, string message = "") : Exception(message)
     {
         public JsonArray? Reasons { get; init; }
 
-        public JsonObject Answer
+        public JsonObject Response
         {
             get
             {
-                var answer = new JsonObject { ["__type"] = "com.amazonaws.dynamodb.v20120810#" + type, ["message"] = Message };
+                var response = new JsonObject { ["__type"] = "com.amazonaws.dynamodb.v20120810#" + type, ["message"] = Message };
                 if (Reasons is not null)
-                    answer["CancellationReasons"] = Reasons;
-                return answer;
+                    response["CancellationReasons"] = Reasons;
+                return response;
             }
         }
     }

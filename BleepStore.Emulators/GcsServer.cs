@@ -20,16 +20,16 @@ internal sealed class GcsServer : IAsyncDisposable
 
     private const string Objects = $"/storage/v1/b/{Bucket}/o";
     private const string Uploads = $"/upload/storage/v1/b/{Bucket}/o";
-    private const int MostKept = 4 << 20;
-    private const int Multiple = 256 << 10;
+    private const int MaxChunkBytes = 4 << 20;
+    private const int ChunkAlignment = 256 << 10;
 
-    private readonly SortedDictionary<(string Name, long Generation), Stored> _objects = [];
+    private readonly SortedDictionary<(string Name, long Generation), ObjectGeneration> _objects = [];
     private readonly ConcurrentDictionary<string, Session> _sessions = new(StringComparer.Ordinal);
     private readonly WebApplication _server;
     private int _uploads;
     private long _generation;
 
-    private GcsServer(int port) => _server = LoopbackServer.Create(port, AnswerAsync);
+    private GcsServer(int port) => _server = LoopbackServer.Create(port, HandleAsync);
 
     public Uri Endpoint { get; private set; } = null!;
 
@@ -48,7 +48,7 @@ internal sealed class GcsServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
-    private static async Task RefuseAsync(HttpContext context, int status, string message)
+    private static async Task WriteErrorAsync(HttpContext context, int status, string message)
     {
         context.Response.StatusCode = status;
         if (!HttpMethods.IsHead(context.Request.Method))
@@ -76,7 +76,7 @@ internal sealed class GcsServer : IAsyncDisposable
         return body.ToArray();
     }
 
-    private static JsonObject Describe(Stored found) => new()
+    private static JsonObject Describe(ObjectGeneration found) => new()
     {
         ["name"] = found.Name,
         ["generation"] = found.Generation.ToString(CultureInfo.InvariantCulture),
@@ -85,7 +85,7 @@ internal sealed class GcsServer : IAsyncDisposable
     };
 
     /// <summary>Finds the given generation of an object, or its live version if no generation is specified.</summary>
-    private Stored? Find(string name, string? generation)
+    private ObjectGeneration? Find(string name, string? generation)
     {
         lock (_objects)
         {
@@ -95,7 +95,7 @@ internal sealed class GcsServer : IAsyncDisposable
         }
     }
 
-    private Stored? Add(string name, byte[] bytes, string? metadata, bool mustBeNew)
+    private ObjectGeneration? Add(string name, byte[] bytes, string? metadata, bool mustBeNew)
     {
         lock (_objects)
         {
@@ -110,12 +110,12 @@ internal sealed class GcsServer : IAsyncDisposable
                 _objects[(name, live.Generation)] = live with { IsLive = false };
             }
 
-            var added = new Stored(name, ++_generation, bytes, metadata, IsLive: true);
+            var added = new ObjectGeneration(name, ++_generation, bytes, metadata, IsLive: true);
             return _objects[(name, added.Generation)] = added;
         }
     }
 
-    private void Remove(Stored found, bool isVersion)
+    private void Remove(ObjectGeneration found, bool isVersion)
     {
         lock (_objects)
         {
@@ -127,7 +127,7 @@ internal sealed class GcsServer : IAsyncDisposable
         }
     }
 
-    private Task AnswerAsync(HttpContext context)
+    private Task HandleAsync(HttpContext context)
     {
         var request = context.Request;
         var path = context.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpRequestFeature>()!.RawTarget.Split('?')[0];
@@ -144,7 +144,7 @@ internal sealed class GcsServer : IAsyncDisposable
 
         if (Tokens > 0 && request.Headers.Authorization != "Bearer secret")
         {
-            return RefuseAsync(context, 401, "Invalid Credentials");
+            return WriteErrorAsync(context, 401, "Invalid Credentials");
         }
 
         if (path == Uploads)
@@ -164,14 +164,14 @@ internal sealed class GcsServer : IAsyncDisposable
 
         if (!path.StartsWith(Objects + "/", StringComparison.Ordinal))
         {
-            return RefuseAsync(context, 404, "The specified bucket does not exist.");
+            return WriteErrorAsync(context, 404, "The specified bucket does not exist.");
         }
 
         var names = path[(Objects.Length + 1)..].Split("/rewriteTo/b/" + Bucket + "/o/").Select(Uri.UnescapeDataString).ToArray();
         string? generation = request.Query[names.Length == 2 ? "sourceGeneration" : "generation"];
         if (Find(names[0], generation) is not { } found)
         {
-            return RefuseAsync(context, 404, $"No such object: {names[0]}");
+            return WriteErrorAsync(context, 404, $"No such object: {names[0]}");
         }
 
         if (names.Length == 2)
@@ -191,7 +191,7 @@ internal sealed class GcsServer : IAsyncDisposable
             : context.Response.WriteAsync(Describe(found).ToJsonString(), context.RequestAborted);
     }
 
-    private async Task RewriteAsync(HttpContext context, Stored source, string name)
+    private async Task RewriteAsync(HttpContext context, ObjectGeneration source, string name)
     {
         var description = JsonNode.Parse(await ReadAsync(context));
         var added = Add(name, source.Bytes, description?["metadata"]?.ToJsonString() ?? source.Metadata, mustBeNew: false)!;
@@ -202,7 +202,7 @@ internal sealed class GcsServer : IAsyncDisposable
     {
         var (prefix, after) = (context.Request.Query["prefix"].FirstOrDefault() ?? "", context.Request.Query["pageToken"].FirstOrDefault() ?? "");
         var withVersions = context.Request.Query["versions"].FirstOrDefault()?.ToUpperInvariant() == "TRUE";
-        Stored[] found;
+        ObjectGeneration[] found;
         lock (_objects)
         {
             found = [.. _objects.Values.Where(item => item.Name.StartsWith(prefix, StringComparison.Ordinal) && (withVersions || item.IsLive))
@@ -212,13 +212,13 @@ internal sealed class GcsServer : IAsyncDisposable
 
         // The service may return fewer results than requested.
         var page = found.Take(10).ToArray();
-        var answer = new JsonObject { ["items"] = new JsonArray([.. page.Select(Describe)]) };
+        var response = new JsonObject { ["items"] = new JsonArray([.. page.Select(Describe)]) };
         if (page.Length < found.Length)
         {
-            answer["nextPageToken"] = $"{page[^1].Name}#{page[^1].Generation:D20}";
+            response["nextPageToken"] = $"{page[^1].Name}#{page[^1].Generation:D20}";
         }
 
-        await context.Response.WriteAsync(answer.ToJsonString(), context.RequestAborted);
+        await context.Response.WriteAsync(response.ToJsonString(), context.RequestAborted);
     }
 
     private async Task BeginAsync(HttpContext context)
@@ -241,7 +241,7 @@ internal sealed class GcsServer : IAsyncDisposable
     {
         if (!_sessions.TryGetValue(id, out var session))
         {
-            await RefuseAsync(context, 404, "Upload session not found.");
+            await WriteErrorAsync(context, 404, "Upload session not found.");
             return;
         }
 
@@ -264,12 +264,12 @@ internal sealed class GcsServer : IAsyncDisposable
         {
             if (long.Parse(range[0].Split('-')[0], CultureInfo.InvariantCulture) != session.Content.Length)
             {
-                await RefuseAsync(context, 400, "Upload chunks must be contiguous.");
+                await WriteErrorAsync(context, 400, "Upload chunks must be contiguous.");
                 return;
             }
 
-            var isWhole = range[1] != "*" && body.Length <= MostKept;
-            session.Content.Write(body.AsSpan(0, isWhole ? body.Length : Math.Min(MostKept, body.Length / Multiple * Multiple)));
+            var isWhole = range[1] != "*" && body.Length <= MaxChunkBytes;
+            session.Content.Write(body.AsSpan(0, isWhole ? body.Length : Math.Min(MaxChunkBytes, body.Length / ChunkAlignment * ChunkAlignment)));
         }
 
         if (range[1] == session.Content.Length.ToString(CultureInfo.InvariantCulture))
@@ -289,7 +289,7 @@ internal sealed class GcsServer : IAsyncDisposable
     {
         if (Add(name, bytes, metadata, mustBeNew) is not { } added)
         {
-            await RefuseAsync(context, 412, "At least one of the pre-conditions you specified did not hold.");
+            await WriteErrorAsync(context, 412, "At least one of the pre-conditions you specified did not hold.");
             return null;
         }
 
@@ -298,7 +298,7 @@ internal sealed class GcsServer : IAsyncDisposable
         return description;
     }
 
-    private sealed record Stored(string Name, long Generation, byte[] Bytes, string? Metadata, bool IsLive);
+    private sealed record ObjectGeneration(string Name, long Generation, byte[] Bytes, string? Metadata, bool IsLive);
 
     private sealed class Session(string name, string? metadata, bool mustBeNew)
     {

@@ -11,8 +11,8 @@ internal static class LoopbackServer
 {
     /// <summary>Creates a server with no request size limit. The caller starts it.</summary>
     /// <param name="port">The loopback port, or 0 to select a free port.</param>
-    /// <param name="answer">The handler for all requests.</param>
-    public static WebApplication Create(int port, RequestDelegate answer)
+    /// <param name="handler">The handler for all requests.</param>
+    public static WebApplication Create(int port, RequestDelegate handler)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -22,7 +22,7 @@ internal static class LoopbackServer
             options.Limits.MaxRequestBodySize = null;
         });
         var server = builder.Build();
-        server.Run(answer);
+        server.Run(handler);
         return server;
     }
 }

@@ -14,7 +14,7 @@ internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> conne
     private readonly CancellationTokenSource _stop = new();
     private T? _current;
     private Task<T>? _attempt;
-    private bool _isSpent;
+    private bool _isDiscarded;
     private bool _isDisposed;
 
     /// <summary>Returns the connection, opening one if needed.</summary>
@@ -25,7 +25,7 @@ internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> conne
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (_current is { } current && !_isSpent && isOpen(current))
+            if (_current is { } current && !_isDiscarded && isOpen(current))
             {
                 return current;
             }
@@ -48,7 +48,7 @@ internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> conne
     {
         lock (_lock)
         {
-            _isSpent |= _current == connection;
+            _isDiscarded |= _current == connection;
         }
     }
 
@@ -79,20 +79,20 @@ internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> conne
     {
         try
         {
-            if (Interlocked.Exchange(ref _current, null) is { } spent)
+            if (Interlocked.Exchange(ref _current, null) is { } previous)
             {
-                await spent.DisposeAsync();
+                await previous.DisposeAsync();
             }
 
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            limit.CancelAfter(SinkConventions.Patience);
-            var made = await connect(limit.Token);
+            limit.CancelAfter(SinkConventions.RequestTimeout);
+            var opened = await connect(limit.Token);
             lock (_lock)
             {
-                (_current, _isSpent) = (made, false);
+                (_current, _isDiscarded) = (opened, false);
             }
 
-            return made;
+            return opened;
         }
         finally
         {

@@ -4,10 +4,10 @@ namespace BleepStore.Events;
 internal static class SinkConventions
 {
     /// <summary>The connection and request timeout.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The confirmation timeout. It is longer so that a busy broker does not receive duplicates.</summary>
-    public static readonly TimeSpan PatienceWithConfirmations = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Converts the event type to a dot-separated routing key. S3 event types contain colons.</summary>
     public static string RouteOf(EventMessage message) => message.Type.Replace(':', '.');
@@ -20,7 +20,7 @@ internal static class SinkConventions
         => new($"{broker} is not accepting events: {cause.TrimEnd('.')}.", exception);
 
     /// <summary>Creates the exception for a rejected event.</summary>
-    public static EventRefusedException Refused(string broker, string cause, Exception? exception = null)
+    public static EventRefusedException Rejected(string broker, string cause, Exception? exception = null)
         => new($"{broker} rejected the event: {cause.TrimEnd('.')}.", exception);
 
     /// <summary>Returns the root cause's message, which is more useful to operators than the client library's wrapper.</summary>

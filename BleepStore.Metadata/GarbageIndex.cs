@@ -9,13 +9,13 @@ namespace BleepStore.Metadata;
 internal sealed class GarbageIndex(IMetadataStore metadata)
 {
     // Read in pages, because a long read transaction would block WAL checkpoints on a running server.
-    private const int Page = 1000;
+    private const int PageSize = 1000;
 
     private readonly HashSet<UInt128> _blobs = [];
     private readonly HashSet<string> _uploads = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _partly = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _uploadsWithUnlistedParts = new(StringComparer.Ordinal);
     private readonly HashSet<long> _buckets = [];
-    private (long Sequence, int Ordinal)? _read;
+    private (long Sequence, int Ordinal)? _cursor;
 
     /// <summary>Returns deleted buckets whose open uploads are not yet queued as garbage.</summary>
     public async ValueTask<IReadOnlyCollection<long>> BucketsAsync(CancellationToken cancellationToken)
@@ -25,20 +25,20 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
     }
 
     /// <summary>Returns whether the blob or its upload is queued for collection.</summary>
-    public async ValueTask<bool> HoldsAsync(UInt128 blob, string? uploadId, CancellationToken cancellationToken)
+    public async ValueTask<bool> ContainsAsync(UInt128 blob, string? uploadId, CancellationToken cancellationToken)
     {
-        if (Knows(blob, uploadId))
+        if (IsCached(blob, uploadId))
         {
             return true;
         }
 
         await RefreshAsync(cancellationToken);
-        return Knows(blob, uploadId);
+        return IsCached(blob, uploadId);
     }
 
     /// <summary>Returns whether the blob is queued for collection, excluding parts that a completed object still uses.</summary>
-    public async ValueTask<bool> HoldsAsync(BlobOwner owner, CancellationToken cancellationToken)
-        => await HoldsAsync(owner.BlobId, owner.UploadId, cancellationToken)
+    public async ValueTask<bool> ContainsAsync(BlobOwner owner, CancellationToken cancellationToken)
+        => await ContainsAsync(owner.BlobId, owner.UploadId, cancellationToken)
             && (_blobs.Contains(owner.BlobId) || _uploads.Contains(owner.UploadId!) || !(await FindListedPartsAsync(metadata, owner.UploadId!, cancellationToken)).Contains(owner.PartNumber));
 
     /// <summary>Returns the part numbers in a completed upload's manifest.</summary>
@@ -53,22 +53,22 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
         return listed;
     }
 
-    private bool Knows(UInt128 blob, string? uploadId) => _blobs.Contains(blob) || (uploadId is not null && (_uploads.Contains(uploadId) || _partly.Contains(uploadId)));
+    private bool IsCached(UInt128 blob, string? uploadId) => _blobs.Contains(blob) || (uploadId is not null && (_uploads.Contains(uploadId) || _uploadsWithUnlistedParts.Contains(uploadId)));
 
     private async ValueTask RefreshAsync(CancellationToken cancellationToken)
     {
-        for (var count = Page; count == Page;)
+        for (var count = PageSize; count == PageSize;)
         {
             // Use no upper bound: the caller may have observed a commit that is not yet published.
-            var page = await metadata.ReadGarbageAsync(_read, long.MaxValue, Page, cancellationToken);
+            var page = await metadata.ReadGarbageAsync(_cursor, long.MaxValue, PageSize, cancellationToken);
             foreach (var entry in page)
             {
-                _read = (entry.Sequence, entry.Ordinal);
+                _cursor = (entry.Sequence, entry.Ordinal);
                 _ = entry.Kind switch
                 {
                     GarbageKind.Segment => _blobs.Add(entry.Segment!.BlobId),
                     GarbageKind.Bucket => _buckets.Add(entry.BucketId),
-                    GarbageKind.UnlistedParts => _partly.Add(entry.UploadId!),
+                    GarbageKind.UnlistedParts => _uploadsWithUnlistedParts.Add(entry.UploadId!),
                     _ => _uploads.Add(entry.UploadId!),
                 };
             }

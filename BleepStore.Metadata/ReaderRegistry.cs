@@ -25,7 +25,7 @@ namespace BleepStore.Metadata;
 /// </summary>
 public sealed class ReaderRegistry
 {
-    private const int MostNamed = 2000;
+    private const int MaxReportedPins = 2000;
 
     private readonly ConcurrentDictionary<long, Registration> _readers = new();
     private long _lastId;
@@ -94,7 +94,7 @@ public sealed class ReaderRegistry
                 continue;
             }
 
-            if (content.Others is not null || blobs.Count + uploads.Count + content.Blobs.Length + content.Uploads.Length > MostNamed)
+            if (content.Others is not null || blobs.Count + uploads.Count + content.Blobs.Length + content.Uploads.Length > MaxReportedPins)
             {
                 oldest = Math.Min(oldest, reader.Since);
                 continue;

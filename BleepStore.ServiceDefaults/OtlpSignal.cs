@@ -11,7 +11,7 @@ internal sealed record OtlpSignal(string Name)
     public static readonly OtlpSignal Logs = new("LOGS");
 
     /// <summary>Returns whether the signal has an endpoint and its exporter is not disabled.</summary>
-    public bool IsWanted(IConfiguration configuration)
+    public bool IsEnabled(IConfiguration configuration)
         => (Find(configuration, "ENDPOINT") ?? configuration["OTEL_EXPORTER_OTLP_ENDPOINT"]) is { } endpoint
         && !string.IsNullOrWhiteSpace(endpoint)
         && !string.Equals(configuration[$"OTEL_{Name}_EXPORTER"], "none", StringComparison.OrdinalIgnoreCase);

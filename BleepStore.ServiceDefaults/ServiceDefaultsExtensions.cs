@@ -16,7 +16,7 @@ public static class ServiceDefaultsExtensions
         // Aspire's template always registers exporters, health checks and HTTP resilience, which costs 165 ms of CPU time at startup and 10 MB of
         // memory. This server has its own health endpoints and usually needs none of those.
         OtlpSignal[] signals = [OtlpSignal.Traces, OtlpSignal.Metrics, OtlpSignal.Logs];
-        if (Array.Exists(signals, signal => signal.IsWanted(builder.Configuration)))
+        if (Array.Exists(signals, signal => signal.IsEnabled(builder.Configuration)))
             Telemetry.Add(builder);
 
         return builder;

@@ -16,13 +16,13 @@ namespace BleepStore.ServiceDefaults;
 internal static class Telemetry
 {
     /// <summary>The name of BleepStore's activity source and meter.</summary>
-    private const string Own = "BleepStore";
+    private const string SourceName = "BleepStore";
 
-    private static readonly string[] Sources = [Own, "Microsoft.AspNetCore", "System.Net.Http"];
+    private static readonly string[] Sources = [SourceName, "Microsoft.AspNetCore", "System.Net.Http"];
 
     private static readonly string[] Meters =
     [
-        Own, "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Server.Kestrel",
+        SourceName, "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Server.Kestrel",
         "System.Net.Http", "System.Net.NameResolution", "System.Runtime",
     ];
 
@@ -33,20 +33,20 @@ internal static class Telemetry
 
         var configuration = builder.Configuration;
         var telemetry = builder.Services.AddOpenTelemetry()
-            .ConfigureResource(resource => Describe(resource, configuration, builder.Environment.ApplicationName));
-        if (OtlpSignal.Traces.IsWanted(configuration))
+            .ConfigureResource(resource => ConfigureResource(resource, configuration, builder.Environment.ApplicationName));
+        if (OtlpSignal.Traces.IsEnabled(configuration))
         {
             builder.Services.AddTransient<IStartupFilter, SpanTags>();
-            telemetry.WithTracing(tracing => tracing.AddSource(Sources).AddOtlpExporter(exporter => Aim(exporter, OtlpSignal.Traces, configuration)));
+            telemetry.WithTracing(tracing => tracing.AddSource(Sources).AddOtlpExporter(exporter => ApplySignalSettings(exporter, OtlpSignal.Traces, configuration)));
         }
 
-        if (OtlpSignal.Metrics.IsWanted(configuration))
-            telemetry.WithMetrics(metrics => metrics.AddMeter(Meters).AddOtlpExporter(exporter => Aim(exporter, OtlpSignal.Metrics, configuration)));
+        if (OtlpSignal.Metrics.IsEnabled(configuration))
+            telemetry.WithMetrics(metrics => metrics.AddMeter(Meters).AddOtlpExporter(exporter => ApplySignalSettings(exporter, OtlpSignal.Metrics, configuration)));
 
-        if (OtlpSignal.Logs.IsWanted(configuration))
+        if (OtlpSignal.Logs.IsEnabled(configuration))
         {
             telemetry.WithLogging(
-                logging => logging.AddOtlpExporter(exporter => Aim(exporter, OtlpSignal.Logs, configuration)),
+                logging => logging.AddOtlpExporter(exporter => ApplySignalSettings(exporter, OtlpSignal.Logs, configuration)),
                 options => (options.IncludeScopes, options.IncludeFormattedMessage) = (true, true));
         }
 
@@ -54,7 +54,7 @@ internal static class Telemetry
     }
 
     /// <summary>Applies signal-specific settings on top of the general ones that the exporter has already read.</summary>
-    private static void Aim(OtlpExporterOptions exporter, OtlpSignal signal, IConfiguration configuration)
+    private static void ApplySignalSettings(OtlpExporterOptions exporter, OtlpSignal signal, IConfiguration configuration)
     {
         exporter.Protocol = signal.Find(configuration, "PROTOCOL") switch
         {
@@ -71,7 +71,7 @@ internal static class Telemetry
             exporter.Endpoint = endpoint;
     }
 
-    private static void Describe(ResourceBuilder resource, IConfiguration configuration, string applicationName)
+    private static void ConfigureResource(ResourceBuilder resource, IConfiguration configuration, string applicationName)
     {
         var isNamed = configuration["OTEL_SERVICE_NAME"] is { Length: > 0 }
             || (configuration["OTEL_RESOURCE_ATTRIBUTES"] ?? "").Contains("service.name=", StringComparison.Ordinal);

@@ -26,7 +26,7 @@ internal sealed class BlobIdSet
     {
         lock (_lock)
         {
-            var (page, word, bit) = PlaceOf(id);
+            var (page, word, bit) = Locate(id);
             if (!_pages.TryGetValue(page, out var words))
             {
                 _pages.Add(page, words = new ulong[PageWords]);
@@ -44,7 +44,7 @@ internal sealed class BlobIdSet
     {
         lock (_lock)
         {
-            var (page, word, bit) = PlaceOf(id);
+            var (page, word, bit) = Locate(id);
             if (!_pages.TryGetValue(page, out var words) || (words[word] & bit) == 0)
             {
                 return false;
@@ -60,12 +60,12 @@ internal sealed class BlobIdSet
     {
         lock (_lock)
         {
-            var (page, word, bit) = PlaceOf(id);
+            var (page, word, bit) = Locate(id);
             return _pages.TryGetValue(page, out var words) && (words[word] & bit) != 0;
         }
     }
 
-    private static (UInt128 Page, int Word, ulong Bit) PlaceOf(BlobId id)
+    private static (UInt128 Page, int Word, ulong Bit) Locate(BlobId id)
     {
         var within = (int)(ulong)(id.Value & ((1 << PageBits) - 1));
         return (id.Value >> PageBits, within / 64, 1UL << (within % 64));

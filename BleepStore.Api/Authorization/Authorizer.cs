@@ -20,17 +20,17 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         VerifiedRequest request, S3OperationDefinition definition, CancellationToken cancellationToken)
     {
         var authorization = AuthorizedRecords.None;
-        foreach (var demand in definition.Demands(request.Incoming))
+        foreach (var requirement in definition.Requirements(request.Incoming))
         {
-            var question = new AccessQuestion(request, definition, demand, Bucket: null, Object: null);
-            if (demand.Resource == S3Resource.Service)
+            var check = new AuthorizationRequest(request, definition, requirement, Bucket: null, Object: null);
+            if (requirement.Resource == S3Resource.Service)
             {
-                if (NeedsDocument(question, BucketAccess.Plain))
+                if (NeedsDocument(check, BucketAccess.Default))
                 {
-                    (question, authorization) = await WithDocumentAsync(question, authorization, cancellationToken);
+                    (check, authorization) = await WithDocumentAsync(check, authorization, cancellationToken);
                 }
 
-                if (!await IsAllowedAsync(question, cancellationToken))
+                if (!await IsAllowedAsync(check, cancellationToken))
                 {
                     return (AuthorizedRecords.None, S3Errors.AccessDenied);
                 }
@@ -38,49 +38,49 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
                 continue;
             }
 
-            if (await FindBucketAsync(demand, authorization, cancellationToken) is not { } bucket)
+            if (await FindBucketAsync(requirement, authorization, cancellationToken) is not { } bucket)
             {
-                return (AuthorizedRecords.None, MissingBucket(demand.Bucket ?? ""));
+                return (AuthorizedRecords.None, MissingBucket(requirement.Bucket ?? ""));
             }
 
-            if (!demand.IsCopySource)
+            if (!requirement.IsCopySource)
             {
                 authorization = authorization with { Bucket = bucket };
             }
 
-            if (IsOtherOwnerExpected(request, demand, bucket))
+            if (IsOtherOwnerExpected(request, requirement, bucket))
             {
                 return (authorization, S3Errors.AccessDenied);
             }
 
-            if (demand.IsOfObjectLock && !bucket.ObjectLockEnabled)
+            if (requirement.RequiresObjectLock && !bucket.ObjectLockEnabled)
             {
                 continue;
             }
 
-            var found = demand.Resource == S3Resource.Object ? await FindObjectAsync(demand, bucket, definition, cancellationToken) : null;
+            var found = requirement.Resource == S3Resource.Object ? await FindObjectAsync(requirement, bucket, definition, cancellationToken) : null;
             var marker = found is { Object.IsDeleteMarker: true } hidden ? hidden.Object : null;
             var record = marker is null ? found?.Object : null;
-            question = question with { Bucket = bucket, Object = record };
-            if (NeedsDocument(question, BucketAccess.Of(bucket)))
+            check = check with { Bucket = bucket, Object = record };
+            if (NeedsDocument(check, BucketAccess.ForBucket(bucket)))
             {
-                (question, authorization) = await WithDocumentAsync(question, authorization, cancellationToken);
+                (check, authorization) = await WithDocumentAsync(check, authorization, cancellationToken);
             }
 
-            if (!await IsAllowedAsync(question, cancellationToken))
-            {
-                return (authorization, S3Errors.AccessDenied);
-            }
-
-            var writesOnlyOf = await FindWriteLimitAsync(question, cancellationToken);
-            if (writesOnlyOf is not null && await IsOfAnotherAsync(bucket, demand, writesOnlyOf, cancellationToken))
+            if (!await IsAllowedAsync(check, cancellationToken))
             {
                 return (authorization, S3Errors.AccessDenied);
             }
 
-            authorization = demand.IsCopySource
+            var requiredOwnerId = await FindRequiredOwnerAsync(check, cancellationToken);
+            if (requiredOwnerId is not null && await IsOwnedByOtherAccountAsync(bucket, requirement, requiredOwnerId, cancellationToken))
+            {
+                return (authorization, S3Errors.AccessDenied);
+            }
+
+            authorization = requirement.IsCopySource
                 ? authorization with { SourceBucket = bucket, SourceObject = record, SourceDeleteMarker = marker }
-                : authorization.WithTarget(record, found?.InlineBody, marker, writesOnlyOf);
+                : authorization.WithTarget(record, found?.InlineBody, marker, requiredOwnerId);
         }
 
         return (authorization, null);
@@ -88,62 +88,62 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 
     /// <summary>Checks an additional permission on an authorized bucket, such as for one key of a batch.</summary>
     public ValueTask<bool> IsAllowedAsync(
-        VerifiedRequest request, S3OperationDefinition definition, Demand demand, BucketRecord bucket, CancellationToken cancellationToken)
-        => rules.IsAllowedAsync(new AccessQuestion(request, definition, demand, bucket, Object: null), cancellationToken);
+        VerifiedRequest request, S3OperationDefinition definition, AccessRequirement requirement, BucketRecord bucket, CancellationToken cancellationToken)
+        => rules.IsAllowedAsync(new AuthorizationRequest(request, definition, requirement, bucket, Object: null), cancellationToken);
 
     /// <summary>
     /// Returns the account that must own any object the caller overwrites or deletes, or null if unrestricted. A bucket ACL's WRITE grant covers only
     /// new objects and the grantee's own: https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
     /// </summary>
-    public ValueTask<string?> FindWriteLimitAsync(
-        VerifiedRequest request, S3OperationDefinition definition, Demand demand, BucketRecord bucket, CancellationToken cancellationToken)
-        => FindWriteLimitAsync(new AccessQuestion(request, definition, demand, bucket, Object: null), cancellationToken);
+    public ValueTask<string?> FindRequiredOwnerAsync(
+        VerifiedRequest request, S3OperationDefinition definition, AccessRequirement requirement, BucketRecord bucket, CancellationToken cancellationToken)
+        => FindRequiredOwnerAsync(new AuthorizationRequest(request, definition, requirement, bucket, Object: null), cancellationToken);
 
     /// <summary>Checks an additional permission on the request's object.</summary>
-    public ValueTask<bool> IsAllowedOnObjectAsync(S3Request request, Demand demand, CancellationToken cancellationToken)
-        => rules.IsAllowedAsync(new AccessQuestion(request.Verified, request.Definition, demand, request.Bucket, request.Object), cancellationToken);
+    public ValueTask<bool> IsAllowedOnObjectAsync(S3Request request, AccessRequirement requirement, CancellationToken cancellationToken)
+        => rules.IsAllowedAsync(new AuthorizationRequest(request.Verified, request.Definition, requirement, request.Bucket, request.Object), cancellationToken);
 
     /// <summary>Checks an additional permission on the bucket being created.</summary>
     public ValueTask<bool> IsAllowedOnNewBucketAsync(S3Request request, string action, ReadOnlyMemory<byte> document, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(
-            new AccessQuestion(request.Verified, request.Definition, Demand.OnService(action, request.Incoming.Bucket), Bucket: null, Object: null)
+            new AuthorizationRequest(request.Verified, request.Definition, AccessRequirement.OnService(action, request.Incoming.Bucket), Bucket: null, Object: null)
             {
                 Document = document,
             },
             cancellationToken);
 
     /// <summary>Checks an additional permission on the copy source.</summary>
-    public ValueTask<bool> IsAllowedOnSourceAsync(S3Request request, Demand demand, CancellationToken cancellationToken)
-        => rules.IsAllowedAsync(new AccessQuestion(request.Verified, request.Definition, demand, request.SourceBucket, request.SourceObject), cancellationToken);
+    public ValueTask<bool> IsAllowedOnSourceAsync(S3Request request, AccessRequirement requirement, CancellationToken cancellationToken)
+        => rules.IsAllowedAsync(new AuthorizationRequest(request.Verified, request.Definition, requirement, request.SourceBucket, request.SourceObject), cancellationToken);
 
     /// <summary>Returns NoSuchBucket, or InvalidBucketName if the name is invalid.</summary>
     public static S3Error MissingBucket(string bucket)
         => (BucketName.CouldExist(bucket) ? S3Errors.NoSuchBucket : S3Errors.InvalidBucketName).With("BucketName", bucket);
 
     /// <summary>Checks the permission and any additional permissions that the request headers require.</summary>
-    private async ValueTask<bool> IsAllowedAsync(AccessQuestion question, CancellationToken cancellationToken)
+    private async ValueTask<bool> IsAllowedAsync(AuthorizationRequest check, CancellationToken cancellationToken)
     {
         // The handler authorizes each key separately.
-        if (question.Demand.IsPerKey)
+        if (check.Requirement.IsPerKey)
         {
             return true;
         }
 
-        if (!await rules.IsAllowedAsync(question, cancellationToken))
+        if (!await rules.IsAllowedAsync(check, cancellationToken))
         {
             return false;
         }
 
-        if (question.Demand.IsCopySource || question.Definition.HeaderActions.IsEmpty
-            || AccessRules.HasNoPolicy(question.Caller, question.Bucket is { } bucket ? BucketAccess.Of(bucket) : BucketAccess.Plain))
+        if (check.Requirement.IsCopySource || check.Definition.HeaderActions.IsEmpty
+            || AccessRules.HasNoPolicy(check.Caller, check.Bucket is { } bucket ? BucketAccess.ForBucket(bucket) : BucketAccess.Default))
         {
             return true;
         }
 
-        foreach (var (header, action, neutral) in question.Definition.HeaderActions)
+        foreach (var (header, action, neutral) in check.Definition.HeaderActions)
         {
-            if (question.Request.Header(header) is { } value && !value.Equals(neutral, StringComparison.OrdinalIgnoreCase)
-                && !await rules.IsAllowedAsync(question.About(question.Demand with { Action = action, IsOfNewObject = true }), cancellationToken))
+            if (check.Request.Header(header) is { } value && !value.Equals(neutral, StringComparison.OrdinalIgnoreCase)
+                && !await rules.IsAllowedAsync(check.WithRequirement(check.Requirement with { Action = action, AppliesToNewObject = true }), cancellationToken))
             {
                 return false;
             }
@@ -152,47 +152,47 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         return true;
     }
 
-    private async ValueTask<string?> FindWriteLimitAsync(AccessQuestion question, CancellationToken cancellationToken)
+    private async ValueTask<string?> FindRequiredOwnerAsync(AuthorizationRequest check, CancellationToken cancellationToken)
     {
-        var id = S3Request.IdOf(question.Caller);
-        return question.Demand is { Action: "s3:PutObject" or "s3:DeleteObject", Permission: AclPermission.Write, Key: not null } && question.Bucket?.OwnerId != id
-            && !await rules.IsAllowedAsync(question with { IsAboutOthersObjects = true }, cancellationToken)
+        var id = S3Request.IdOf(check.Caller);
+        return check.Requirement is { Action: "s3:PutObject" or "s3:DeleteObject", Permission: AclPermission.Write, Key: not null } && check.Bucket?.OwnerId != id
+            && !await rules.IsAllowedAsync(check with { IncludesOtherOwners = true }, cancellationToken)
                 ? id
                 : null;
     }
 
-    private async ValueTask<bool> IsOfAnotherAsync(BucketRecord bucket, Demand demand, string accountId, CancellationToken cancellationToken)
-        => await metadata.FindObjectAsync(bucket.BucketId, demand.Key ?? "", cancellationToken) is { } replaced && replaced.Acl.OwnerId != accountId;
+    private async ValueTask<bool> IsOwnedByOtherAccountAsync(BucketRecord bucket, AccessRequirement requirement, string accountId, CancellationToken cancellationToken)
+        => await metadata.FindObjectAsync(bucket.BucketId, requirement.Key ?? "", cancellationToken) is { } replaced && replaced.Acl.OwnerId != accountId;
 
-    private static bool IsOtherOwnerExpected(VerifiedRequest request, Demand demand, BucketRecord bucket)
-        => request.Header(demand.IsCopySource ? "x-amz-source-expected-bucket-owner" : "x-amz-expected-bucket-owner") is { } expected
+    private static bool IsOtherOwnerExpected(VerifiedRequest request, AccessRequirement requirement, BucketRecord bucket)
+        => request.Header(requirement.IsCopySource ? "x-amz-source-expected-bucket-owner" : "x-amz-expected-bucket-owner") is { } expected
             && expected != bucket.OwnerId
             && expected != AccountNumber.Of(bucket.OwnerId);
 
     /// <summary>Returns true if a policy condition could depend on the request body.</summary>
-    private static bool NeedsDocument(in AccessQuestion question, BucketAccess access)
-        => question.Definition.HasConditionsOnDocument && !AccessRules.HasNoPolicy(question.Caller, access);
+    private static bool NeedsDocument(in AuthorizationRequest check, BucketAccess access)
+        => check.Definition.HasConditionsOnDocument && !AccessRules.HasNoPolicy(check.Caller, access);
 
     /// <summary>Attaches the request body, reading it at most once.</summary>
-    private static async ValueTask<(AccessQuestion Question, AuthorizedRecords Records)> WithDocumentAsync(
-        AccessQuestion question, AuthorizedRecords authorization, CancellationToken cancellationToken)
+    private static async ValueTask<(AuthorizationRequest Question, AuthorizedRecords Records)> WithDocumentAsync(
+        AuthorizationRequest check, AuthorizedRecords authorization, CancellationToken cancellationToken)
     {
         if (authorization.Document is null)
         {
-            using var body = RequestBody.Open(question.Request.Incoming, question.Request.Payload, BodyRequirements.Document(S3Limits.MaxXmlBytes));
+            using var body = RequestBody.Open(check.Request.Incoming, check.Request.Payload, BodyRequirements.Document(S3Limits.MaxXmlBytes));
             authorization = authorization with { Document = await body.ReadAllAsync(cancellationToken) };
         }
 
-        return (question with { Document = authorization.Document.Value }, authorization);
+        return (check with { Document = authorization.Document.Value }, authorization);
     }
 
     // Load the inline body with the record so that a small GET needs only one query.
     private async ValueTask<ObjectWithBody?> FindObjectAsync(
-        Demand demand, BucketRecord bucket, S3OperationDefinition definition, CancellationToken cancellationToken)
+        AccessRequirement requirement, BucketRecord bucket, S3OperationDefinition definition, CancellationToken cancellationToken)
     {
-        var key = demand.Key ?? "";
+        var key = requirement.Key ?? "";
         var withBody = definition.ResponseBody.Kind == S3BodyKind.Bytes;
-        if (demand.VersionId is { } versionId)
+        if (requirement.VersionId is { } versionId)
         {
             return withBody ? await metadata.FindVersionWithBodyAsync(bucket.BucketId, key, versionId, cancellationToken)
                 : Found(await metadata.FindVersionAsync(bucket.BucketId, key, versionId, cancellationToken));
@@ -210,8 +210,8 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 
     private static ObjectWithBody? Found(ObjectRecord? record) => record is null ? null : new ObjectWithBody(record, InlineBody: null);
 
-    private ValueTask<BucketRecord?> FindBucketAsync(Demand demand, AuthorizedRecords known, CancellationToken cancellationToken)
-        => known.Bucket is { } bucket && bucket.Name == demand.Bucket
+    private ValueTask<BucketRecord?> FindBucketAsync(AccessRequirement requirement, AuthorizedRecords known, CancellationToken cancellationToken)
+        => known.Bucket is { } bucket && bucket.Name == requirement.Bucket
             ? ValueTask.FromResult<BucketRecord?>(bucket)
-            : metadata.FindBucketAsync(demand.Bucket ?? "", cancellationToken);
+            : metadata.FindBucketAsync(requirement.Bucket ?? "", cancellationToken);
 }

@@ -12,7 +12,7 @@ internal static class CallerConditionKeys
 {
     /// <summary>Returns a key's value, or null if it does not apply to the caller.</summary>
     public static string? Find(Caller caller, string key) => caller is Caller.Account account
-        ? FindOfAccount(account, key)
+        ? FindForAccount(account, key)
         : key switch
         {
             "aws:principaltype" => "Anonymous",
@@ -38,7 +38,7 @@ internal static class CallerConditionKeys
         return null;
     }
 
-    private static string? FindOfAccount(Caller.Account account, string key) => key switch
+    private static string? FindForAccount(Caller.Account account, string key) => key switch
     {
         "aws:principalaccount" => account.AccountNumber,
 
@@ -48,7 +48,7 @@ internal static class CallerConditionKeys
         {
             SessionKind.Role => "AssumedRole",
             SessionKind.Federated => "FederatedUser",
-            _ => account.HasAccountRights ? "Account" : "User",
+            _ => account.HasFullAccountAccess ? "Account" : "User",
         },
         "aws:userid" => account.PrincipalId,
         "aws:username" => account.User,

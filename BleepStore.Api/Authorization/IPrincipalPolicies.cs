@@ -12,10 +12,10 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
     public static readonly PrincipalPolicies None = new([]);
 
     /// <summary>Returns the combined decision of the identity and session policies.</summary>
-    public PolicyDecision Decide(PolicyQuestion question)
+    public PolicyDecision Decide(PolicyRequest request)
     {
-        var identity = Strongest(Identity, question);
-        return Session is not { } session || identity == PolicyDecision.Deny ? identity : Strongest(session, question) switch
+        var identity = Strongest(Identity, request);
+        return Session is not { } session || identity == PolicyDecision.Deny ? identity : Strongest(session, request) switch
         {
             PolicyDecision.Deny => PolicyDecision.Deny,
             PolicyDecision.Allow => identity,
@@ -24,14 +24,14 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
     }
 
     /// <summary>Returns true if session policies are absent or allow the action. They also limit resource-based grants.</summary>
-    public bool IsWithinSession(PolicyQuestion question) => Session is not { } session || Strongest(session, question) == PolicyDecision.Allow;
+    public bool IsWithinSession(PolicyRequest request) => Session is not { } session || Strongest(session, request) == PolicyDecision.Allow;
 
-    private static PolicyDecision Strongest(ImmutableArray<PolicyDocument> documents, PolicyQuestion question)
+    private static PolicyDecision Strongest(ImmutableArray<PolicyDocument> documents, PolicyRequest request)
     {
         var strongest = PolicyDecision.None;
         foreach (var document in documents)
         {
-            var decision = document.Decide(question);
+            var decision = document.Evaluate(request);
             strongest = decision > strongest ? decision : strongest;
         }
 

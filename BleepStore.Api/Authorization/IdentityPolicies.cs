@@ -25,9 +25,9 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
 
     /// <inheritdoc/>
     public async ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken)
-        => new(await FindOwnAsync(caller, cancellationToken), await FindSessionAsync(caller, cancellationToken));
+        => new(await FindIdentityPoliciesAsync(caller, cancellationToken), await FindSessionAsync(caller, cancellationToken));
 
-    private async ValueTask<ImmutableArray<PolicyDocument>> FindOwnAsync(Caller.Account caller, CancellationToken cancellationToken)
+    private async ValueTask<ImmutableArray<PolicyDocument>> FindIdentityPoliciesAsync(Caller.Account caller, CancellationToken cancellationToken)
     {
         var (kind, name) = caller.Session?.Role is { } role ? (IdentityKind.Role, role) : (IdentityKind.User, caller.User);
         if (name is null)
@@ -66,7 +66,7 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
     private async ValueTask AddManagedAsync(
         ImmutableArray<PolicyDocument>.Builder policies, string accountId, string arn, CancellationToken cancellationToken)
     {
-        if (ManagedPolicy.FindOfEveryAccount(arn) is { } common)
+        if (ManagedPolicy.FindAwsManaged(arn) is { } common)
         {
             policies.Add(common.Compiled);
         }

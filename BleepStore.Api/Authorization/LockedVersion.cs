@@ -12,12 +12,12 @@ internal static class LockedVersion
         [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion];
 
     /// <summary>Requires the same action whether or not the request specifies a version.</summary>
-    public static Demand Demand(string action, IncomingRequest request)
-        => Requests.Demand.OnObject(action, permission: null, request) with { VersionId = request.Query[ObjectVersions.Parameter] };
+    public static AccessRequirement GetRequirement(string action, IncomingRequest request)
+        => Requests.AccessRequirement.OnObject(action, permission: null, request) with { VersionId = request.Query[ObjectVersions.Parameter] };
 
     /// <summary>Returns an error response if Object Lock is disabled or the version does not exist; otherwise, null.</summary>
-    public static S3Response? Refusal(S3Request request)
-        => !request.Bucket.ObjectLockEnabled ? S3Errors.InvalidRequest.Because("Bucket is missing Object Lock Configuration")
-            : request.Object is null ? ObjectVersions.Missing(request, isMarkerRefused: true)
+    public static S3Response? Validate(S3Request request)
+        => !request.Bucket.ObjectLockEnabled ? S3Errors.InvalidRequest.WithMessage("Bucket is missing Object Lock Configuration")
+            : request.Object is null ? ObjectVersions.Missing(request, rejectDeleteMarker: true)
             : null;
 }

@@ -16,16 +16,16 @@ internal sealed record ManagedPolicy(string Arn, string Name, string Id, string 
     private const string AwsPrefix = "arn:aws:iam::aws:policy/";
 
     /// <summary>The AWS managed policies relevant to this server: https://docs.aws.amazon.com/aws-managed-policy/latest/reference/policy-list.html</summary>
-    public static readonly ImmutableArray<ManagedPolicy> OfEveryAccount =
+    public static readonly ImmutableArray<ManagedPolicy> AwsManaged =
     [
-        OfAws("AdministratorAccess", "ANPAIWMBCKSKIEE64ZLYK", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"""),
-        OfAws("AmazonS3FullAccess", "ANPAIFIR6V6BVTRAHWINE", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}"""),
-        OfAws(
+        CreateAwsManaged("AdministratorAccess", "ANPAIWMBCKSKIEE64ZLYK", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"""),
+        CreateAwsManaged("AmazonS3FullAccess", "ANPAIFIR6V6BVTRAHWINE", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}"""),
+        CreateAwsManaged(
             "AmazonS3ReadOnlyAccess",
             "ANPAIZTJ4DXE7G6AGAE6M",
             """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:Get*","s3:List*","s3:Describe*"],"Resource":"*"}]}"""),
-        OfAws("IAMFullAccess", "ANPAI7XKCFMBPM3QQRRVQ", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"iam:*","Resource":"*"}]}"""),
-        OfAws(
+        CreateAwsManaged("IAMFullAccess", "ANPAI7XKCFMBPM3QQRRVQ", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"iam:*","Resource":"*"}]}"""),
+        CreateAwsManaged(
             "IAMReadOnlyAccess",
             "ANPAJKSO7NDY4T57MWDSQ",
             """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["iam:Get*","iam:List*"],"Resource":"*"}]}"""),
@@ -41,11 +41,11 @@ internal sealed record ManagedPolicy(string Arn, string Name, string Id, string 
     public PolicyDocument Compiled => field ??= PolicyDocument.Parse(Document, PolicyKind.Identity);
 
     /// <summary>Returns the AWS managed policy with the given ARN, or null.</summary>
-    public static ManagedPolicy? FindOfEveryAccount(string arn)
-        => arn.StartsWith(AwsPrefix, StringComparison.Ordinal) ? OfEveryAccount.FirstOrDefault(policy => policy.Arn == arn) : null;
+    public static ManagedPolicy? FindAwsManaged(string arn)
+        => arn.StartsWith(AwsPrefix, StringComparison.Ordinal) ? AwsManaged.FirstOrDefault(policy => policy.Arn == arn) : null;
 
     /// <summary>Returns the name from a customer managed policy ARN, or null for an AWS managed policy.</summary>
-    public static string? OwnNameOf(string arn) => FindOfEveryAccount(arn) is null ? IdentityArn.TryParse(arn)?.Name : null;
+    public static string? FindCustomerManagedName(string arn) => FindAwsManaged(arn) is null ? IdentityArn.TryParse(arn)?.Name : null;
 
     public static ManagedPolicy Of(IdentityRecord record)
         => new(IdentityArn.Of(record), record.Name, record.Id, record.Path, record.Document ?? "", record.CreatedAt)
@@ -55,6 +55,6 @@ internal sealed record ManagedPolicy(string Arn, string Name, string Id, string 
             Tags = record.Tags,
         };
 
-    private static ManagedPolicy OfAws(string name, string id, string document)
+    private static ManagedPolicy CreateAwsManaged(string name, string id, string document)
         => new(AwsPrefix + name, name, id, "/", document, new DateTimeOffset(2015, 2, 6, 18, 40, 0, TimeSpan.Zero));
 }

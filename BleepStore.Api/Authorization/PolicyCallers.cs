@@ -14,6 +14,6 @@ internal static class PolicyCallers
             Arn = account.Arn,
             IssuerArn = account.IssuerArn,
             IdentityId = account.IdentityId,
-            IsAccountRoot = account.HasAccountRights,
+            IsAccountRoot = account.HasFullAccountAccess,
         };
 }

@@ -15,10 +15,10 @@ namespace BleepStore.Api.Authorization;
 /// Resolves a request's condition keys (https://docs.aws.amazon.com/AmazonS3/latest/userguide/amazon-s3-policy-keys.html). Each key has a fixed
 /// source, so clients cannot spoof server-determined values.
 /// </summary>
-internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion region, DateTimeOffset now) : IConditionKeys
+internal sealed class RequestConditionKeys(AuthorizationRequest authorization, StoreRegion region, DateTimeOffset now) : IConditionKeys
 {
-    private readonly VerifiedRequest _request = question.Request;
-    private readonly DocumentFacts _document = DocumentFacts.Read(question.Document, question.Definition.RequestBody.Root);
+    private readonly VerifiedRequest _request = authorization.Request;
+    private readonly BodyConditionValues _document = BodyConditionValues.Read(authorization.Document, authorization.Definition.RequestBody.Root);
     private ImmutableArray<KeyValuePair<string, string>>? _requestTags;
 
     public ImmutableArray<string> Find(string key)
@@ -40,10 +40,10 @@ internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion 
 
     private ImmutableArray<string> FindTag(string prefix, string name) => prefix switch
     {
-        "s3:existingobjecttag" => Named(question.Object?.Tags ?? [], name),
+        "s3:existingobjecttag" => Named(authorization.Object?.Tags ?? [], name),
         "aws:principaltag" => Of(CallerConditionKeys.FindTag(_request.Caller, name)),
         "s3:requestobjecttag" => Named(RequestTags(), name),
-        "s3:buckettag" or "aws:resourcetag" => Named(question.Bucket is { } bucket ? BucketTagging.Document.Find(bucket)?.Tags ?? [] : [], name),
+        "s3:buckettag" or "aws:resourcetag" => Named(authorization.Bucket is { } bucket ? BucketTagging.Document.Find(bucket)?.Tags ?? [] : [], name),
         _ => [],
     };
 
@@ -60,7 +60,7 @@ internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion 
         "aws:epochtime" => now.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture),
         "aws:referer" => _request.Incoming.Header("Referer"),
         "aws:requestedregion" => region.Name,
-        "aws:resourceaccount" => question.Bucket is { } bucket ? AccountNumber.Of(bucket.OwnerId) : null,
+        "aws:resourceaccount" => authorization.Bucket is { } bucket ? AccountNumber.Of(bucket.OwnerId) : null,
         "aws:securetransport" => _request.Incoming.IsTls ? "true" : "false",
         "aws:sourceip" => _request.Incoming.RemoteAddress?.ToString(),
         "aws:useragent" => _request.Incoming.Header("User-Agent"),
@@ -70,29 +70,29 @@ internal sealed class RequestConditionKeys(AccessQuestion question, StoreRegion 
 
     private string? FindS3(string key) => key switch
     {
-        "s3:prefix" when question.Demand.ListedKey is { } listed => listed,
+        "s3:prefix" when authorization.Requirement.ListedKey is { } listed => listed,
 
         // List parameters apply only to requests without an object key.
-        "s3:prefix" or "s3:delimiter" or "s3:max-keys" => question.Demand.Key is null && _request.Key is null ? _request.Query[key[3..]] : null,
-        "s3:versionid" => question.Demand.VersionId,
-        "s3:resourceaccount" => question.Bucket is { } bucket ? AccountNumber.Of(bucket.OwnerId) : null,
-        "s3:authtype" => SignatureFacts.AuthType(_request),
-        "s3:signatureversion" => SignatureFacts.Version(_request),
-        "s3:signatureage" => SignatureFacts.Age(_request, now)?.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),
-        _ when question.Demand.IsCopySource => null,
+        "s3:prefix" or "s3:delimiter" or "s3:max-keys" => authorization.Requirement.Key is null && _request.Key is null ? _request.Query[key[3..]] : null,
+        "s3:versionid" => authorization.Requirement.VersionId,
+        "s3:resourceaccount" => authorization.Bucket is { } bucket ? AccountNumber.Of(bucket.OwnerId) : null,
+        "s3:authtype" => SignatureConditionKeys.AuthType(_request),
+        "s3:signatureversion" => SignatureConditionKeys.Version(_request),
+        "s3:signatureage" => SignatureConditionKeys.Age(_request, now)?.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),
+        _ when authorization.Requirement.IsCopySource => null,
         "s3:x-amz-copy-source" => _request.Header(CopySource.Header) is null ? null : CopySource.Parse(_request.Incoming) is var source ? $"{source.Bucket}/{source.Key}" : null,
         "s3:if-match" or "s3:if-none-match" => _request.Incoming.Header(key[3..]),
         "s3:locationconstraint" => _document.LocationConstraint,
         "s3:object-lock-mode" or "s3:object-lock-legal-hold" or "s3:object-lock-retain-until-date" or "s3:object-lock-remaining-retention-days"
-            => LockConditionKeys.Find(key, _request, question.Definition, question.Document, now),
-        "s3:objectcreationoperation" => question.Demand.Action != "s3:PutObject" ? null
-            : question.Definition.IsMultipart && question.Definition.Name != "CompleteMultipartUpload" ? "false" : "true",
+            => LockConditionKeys.Find(key, _request, authorization.Definition, authorization.Document, now),
+        "s3:objectcreationoperation" => authorization.Requirement.Action != "s3:PutObject" ? null
+            : authorization.Definition.IsMultipart && authorization.Definition.Name != "CompleteMultipartUpload" ? "false" : "true",
         _ => key.StartsWith("s3:x-amz-", StringComparison.Ordinal) ? _request.Header(key[3..]) : null,
     };
 
     private ImmutableArray<KeyValuePair<string, string>> RequestTags()
     {
-        if (question.Demand.IsCopySource)
+        if (authorization.Requirement.IsCopySource)
         {
             return [];
         }

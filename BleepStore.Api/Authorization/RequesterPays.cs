@@ -14,13 +14,13 @@ internal static class RequesterPays
     private const string Header = "x-amz-request-payer";
 
     /// <summary>Returns true if the requester is charged.</summary>
-    /// <param name="isRefused">True if charges apply but the caller is anonymous or has not accepted them.</param>
-    public static bool Charges(VerifiedRequest request, AuthorizedRecords authorization, out bool isRefused)
+    /// <param name="isDenied">True if charges apply but the caller is anonymous or has not accepted them.</param>
+    public static bool Charges(VerifiedRequest request, AuthorizedRecords authorization, out bool isDenied)
     {
         var isCharged = IsCharged(request.Caller, authorization.Bucket) || IsCharged(request.Caller, authorization.SourceBucket);
-        isRefused = isCharged
+        isDenied = isCharged
             && (request.Caller is Caller.Anonymous || !string.Equals(request.Header(Header), "requester", StringComparison.OrdinalIgnoreCase));
-        return isCharged && !isRefused;
+        return isCharged && !isDenied;
     }
 
     private static bool IsCharged(Caller caller, BucketRecord? bucket)

@@ -15,7 +15,7 @@ internal sealed record PendingLog(BucketRecord Source, LoggingConfiguration Targ
 internal sealed class AccessLogBuffer : IDisposable
 {
     private const long MaxBytes = 64L << 20;
-    private const long BytesToDeliver = 4L << 20;
+    private const long FlushThresholdBytes = 4L << 20;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(long Bucket, LoggingConfiguration Target, DateOnly? Day), PendingLog> _pending = [];
@@ -43,7 +43,7 @@ internal sealed class AccessLogBuffer : IDisposable
             }
 
             _bytes += Encoding.UTF8.GetBytes(line, pending.Lines);
-            if (_bytes >= BytesToDeliver && _full.CurrentCount == 0)
+            if (_bytes >= FlushThresholdBytes && _full.CurrentCount == 0)
             {
                 _full.Release();
             }

@@ -37,7 +37,7 @@ internal static class AccessLogLine
             exchange.RequestId,
             AccessLogOperation.Of(incoming, exchange.Definition),
             incoming.Key is { } key ? Uri.EscapeDataString(key).Replace("%2F", "/", StringComparison.Ordinal) : "-",
-            Quote($"{incoming.Method} {WithoutSecrets(context.Features.Get<IHttpRequestFeature>()?.RawTarget ?? incoming.RawPath)} {context.Request.Protocol}"),
+            Quote($"{incoming.Method} {RedactSecrets(context.Features.Get<IHttpRequestFeature>()?.RawTarget ?? incoming.RawPath)} {context.Request.Protocol}"),
             response.Status.ToString(CultureInfo.InvariantCulture),
             response.Error?.Code ?? Header(response, "x-amz-error-code") ?? "-",
             Number(exchange.BytesSent),
@@ -64,9 +64,9 @@ internal static class AccessLogLine
         : account.Arn;
 
     private static string SignatureVersion(VerifiedRequest? request)
-        => request is null || SignatureFacts.Version(request) is not { } version ? "-" : version == SignatureV4.Algorithm ? "SigV4" : "SigV2";
+        => request is null || SignatureConditionKeys.Version(request) is not { } version ? "-" : version == SignatureV4.Algorithm ? "SigV4" : "SigV2";
 
-    private static string AuthenticationType(VerifiedRequest? request) => request is null ? "-" : SignatureFacts.AuthType(request) switch
+    private static string AuthenticationType(VerifiedRequest? request) => request is null ? "-" : SignatureConditionKeys.AuthType(request) switch
     {
         "REST-HEADER" => "AuthHeader",
         "REST-QUERY-STRING" => "QueryString",
@@ -107,7 +107,7 @@ internal static class AccessLogLine
         return null;
     }
 
-    private static string WithoutSecrets(string target)
+    private static string RedactSecrets(string target)
     {
         var question = target.IndexOf('?', StringComparison.Ordinal);
         return question < 0

@@ -46,7 +46,7 @@ internal static class AccessLogOperation
 
         if (definition is null)
         {
-            return request.Method == "OPTIONS" ? "REST.OPTIONS.PREFLIGHT" : $"REST.{Word(request.Method)}.{resource}";
+            return request.Method == "OPTIONS" ? "REST.OPTIONS.PREFLIGHT" : $"REST.{SanitizeMethod(request.Method)}.{resource}";
         }
 
         var name = definition.Query.Contains("partNumber") ? "PART"
@@ -56,5 +56,5 @@ internal static class AccessLogOperation
     }
 
     // The method is client input and must not break the log format.
-    private static string Word(string method) => method.All(char.IsAsciiLetterUpper) ? method : "UNKNOWN";
+    private static string SanitizeMethod(string method) => method.All(char.IsAsciiLetterUpper) ? method : "UNKNOWN";
 }

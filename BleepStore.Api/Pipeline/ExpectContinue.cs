@@ -36,7 +36,7 @@ internal static class ExpectContinue
     }
 
     /// <summary>Tracks whether the body was read. Kestrel sends the 100 response on the first read.</summary>
-    private sealed class WatchedBody(Stream inner) : ForwardStream
+    private sealed class WatchedBody(Stream inner) : ReadOnlyStream
     {
         public bool WasRead { get; private set; }
 

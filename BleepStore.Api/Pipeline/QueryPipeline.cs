@@ -38,7 +38,7 @@ internal sealed partial class QueryPipeline(
     private readonly RequestIds _requestIds = new();
 
     /// <summary>Returns true for a URL-encoded form posted to the root, which no S3 operation uses.</summary>
-    public bool Takes(HttpContext context)
+    public bool CanHandle(HttpContext context)
         => HttpMethods.IsPost(context.Request.Method)
             && context.Request.Path == "/"
             && context.Request.ContentType?.StartsWith(FormType, StringComparison.OrdinalIgnoreCase) == true
@@ -50,18 +50,18 @@ internal sealed partial class QueryPipeline(
         var started = time.GetTimestamp();
         ExpectContinue.Guard(context);
         var exchange = new QueryExchange(_requestIds.Next());
-        QueryAnswer answer;
+        QueryResponse result;
         try
         {
-            answer = await AnswerAsync(context, exchange, context.RequestAborted);
+            result = await HandleAsync(context, exchange, context.RequestAborted);
         }
         catch (QueryException e)
         {
-            answer = e.Error;
+            result = e.Error;
         }
         catch (S3Exception e)
         {
-            answer = SignatureErrors.Of(e.Error);
+            result = SignatureErrors.ToQueryError(e.Error);
         }
         catch (Exception e) when (context.RequestAborted.IsCancellationRequested || e is OperationCanceledException)
         {
@@ -70,32 +70,32 @@ internal sealed partial class QueryPipeline(
         }
         catch (Exception e)
         {
-            answer = ErrorOf(ExceptionErrors.Map(e));
-            if (answer.Error is { Status: >= 500 })
+            result = ToQueryError(ExceptionErrors.Map(e));
+            if (result.Error is { Status: >= 500 })
             {
                 Log.Failed(logger, exchange.RequestId, exchange.Action?.Name, e);
             }
         }
 
-        var sent = await WriteAsync(context, exchange, answer);
-        Observe(context, exchange, answer, sent, time.GetElapsedTime(started));
+        var sent = await WriteAsync(context, exchange, result);
+        Observe(context, exchange, result, sent, time.GetElapsedTime(started));
     }
 
-    private async ValueTask<QueryAnswer> AnswerAsync(HttpContext context, QueryExchange exchange, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> HandleAsync(HttpContext context, QueryExchange exchange, CancellationToken cancellationToken)
     {
         var incoming = parser.Parse(context, exchange.RequestId);
         var body = await ReadBodyAsync(incoming, cancellationToken);
         if (body.AsSpan().Count((byte)'&') >= MaxParameters)
         {
-            return QueryErrors.MalformedInput.Because($"The form has more than {MaxParameters} parameters.");
+            return QueryErrors.MalformedInput.WithMessage($"The form has more than {MaxParameters} parameters.");
         }
 
         var form = S3Query.Parse(Encoding.Latin1.GetString(body));
-        exchange.Service = QueryService.OfVersion(form["Version"]) ?? exchange.Service;
+        exchange.Service = QueryService.FindByVersion(form["Version"]) ?? exchange.Service;
         if (form["Action"] is "AssumeRoleWithSAML")
         {
             // This action is unsigned, so report it as unsupported before verifying a signature.
-            return QueryErrors.NotImplemented.Because("This server has no SAML providers: use AssumeRoleWithWebIdentity, or AssumeRole with an access key.");
+            return QueryErrors.NotImplemented.WithMessage("This server has no SAML providers: use AssumeRoleWithWebIdentity, or AssumeRole with an access key.");
         }
 
         // Only STS has unsigned actions. Any signature on them is ignored.
@@ -111,13 +111,13 @@ internal sealed partial class QueryPipeline(
 
         if (!_actions.TryGetValue((service.Name, name), out var action) || form["Version"] is { } version && version != service.Version)
         {
-            return QueryErrors.InvalidAction.Because($"Could not find operation {LogText(name)} for version {form["Version"] ?? "NO_VERSION_SPECIFIED"}");
+            return QueryErrors.InvalidAction.WithMessage($"Could not find operation {LogText(name)} for version {form["Version"] ?? "NO_VERSION_SPECIFIED"}");
         }
 
         exchange.Action = action;
         using var span = RequestTracing.Start(action.Name, exchange.RequestId, bucket: null);
         var request = new QueryRequest(form, caller, incoming);
-        return await authorizer.FindRefusalAsync(request, action, cancellationToken) ?? await action.Handler(request, cancellationToken);
+        return await authorizer.AuthorizeAsync(request, action, cancellationToken) ?? await action.Handler(request, cancellationToken);
     }
 
     private bool IsUnsigned(string? action) => action is not null && _actions.TryGetValue((QueryService.Sts.Name, action), out var found) && !found.IsSigned;
@@ -134,7 +134,7 @@ internal sealed partial class QueryPipeline(
             length += count;
             if (length > MaxFormBytes)
             {
-                throw new QueryException(QueryErrors.MalformedInput.Because($"The form is longer than {MaxFormBytes} bytes."));
+                throw new QueryException(QueryErrors.MalformedInput.WithMessage($"The form is longer than {MaxFormBytes} bytes."));
             }
 
             // Grow the buffer as data arrives instead of trusting Content-Length.
@@ -144,12 +144,12 @@ internal sealed partial class QueryPipeline(
         return bytes[..length];
     }
 
-    private static async ValueTask<long> WriteAsync(HttpContext context, QueryExchange exchange, QueryAnswer answer)
+    private static async ValueTask<long> WriteAsync(HttpContext context, QueryExchange exchange, QueryResponse result)
     {
         using var document = new S3XmlWriter();
-        QueryXml.Write(document, exchange.Service, exchange.Action, answer, exchange.RequestId);
+        QueryXml.Write(document, exchange.Service, exchange.Action, result, exchange.RequestId);
         var response = context.Response;
-        response.StatusCode = answer.Error?.Status ?? StatusCodes.Status200OK;
+        response.StatusCode = result.Error?.Status ?? StatusCodes.Status200OK;
         response.Headers["x-amzn-RequestId"] = exchange.RequestId;
         response.Headers.CacheControl = "no-store";
         response.ContentType = "text/xml";
@@ -159,7 +159,7 @@ internal sealed partial class QueryPipeline(
         return document.Length;
     }
 
-    private void Observe(HttpContext context, QueryExchange exchange, QueryAnswer answer, long sent, TimeSpan duration)
+    private void Observe(HttpContext context, QueryExchange exchange, QueryResponse result, long sent, TimeSpan duration)
     {
         var summary = new RequestSummary
         {
@@ -169,8 +169,8 @@ internal sealed partial class QueryPipeline(
             PathTemplate = "/",
             Bucket = null,
             Key = null,
-            Status = answer.Error?.Status ?? StatusCodes.Status200OK,
-            ErrorCode = answer.Error?.Code,
+            Status = result.Error?.Status ?? StatusCodes.Status200OK,
+            ErrorCode = result.Error?.Code,
             BytesReceived = context.Request.ContentLength ?? 0,
             BytesSent = sent,
             Duration = duration,
@@ -184,13 +184,13 @@ internal sealed partial class QueryPipeline(
         }
     }
 
-    private static QueryError ErrorOf(S3Error error) => error.Status switch
+    private static QueryError ToQueryError(S3Error error) => error.Status switch
     {
         503 => QueryErrors.ServiceUnavailable,
         >= 500 => QueryErrors.InternalFailure,
 
         // The body was malformed or timed out.
-        _ => QueryErrors.MalformedInput.Because(error.Message),
+        _ => QueryErrors.MalformedInput.WithMessage(error.Message),
     };
 
     private static string LogText(string name) => name.Length > 128 ? name[..128] : name;
@@ -223,10 +223,10 @@ internal static class QueryRegistration
         services.AddSingleton<SessionTokens>();
         services.AddSingleton<SessionIssuer>();
         services.AddSingleton<RoleSessions>();
-        services.AddSingleton<ProviderDocuments>();
-        services.AddSingleton<WebIdentityTokens>();
+        services.AddSingleton<OidcDiscoveryClient>();
+        services.AddSingleton<WebIdentityValidator>();
         services.AddSingleton<QueryPipeline>();
-        services.AddSingleton<IdentityPages>();
+        services.AddSingleton<IamPaginator>();
         services.AddSingleton<IQueryActions, UserActions>();
         services.AddSingleton<IQueryActions, AccessKeyActions>();
         services.AddSingleton<IQueryActions, GroupActions>();

@@ -14,7 +14,7 @@ internal static class RequestTracing
 
     /// <summary>Names the ASP.NET Core request span, which has no route name because endpoint routing is not used.</summary>
     /// <param name="name">A low-cardinality name, such as an operation or route template.</param>
-    public static void Name(string name)
+    public static void SetName(string name)
     {
         if (Activity.Current is { Kind: ActivityKind.Server, IsAllDataRequested: true } request)
         {
@@ -23,7 +23,7 @@ internal static class RequestTracing
     }
 
     /// <summary>Excludes the current request and its child calls from tracing. Used for frequent probes.</summary>
-    public static void Omit()
+    public static void Suppress()
     {
         if (Activity.Current is { Kind: ActivityKind.Server } request)
         {
@@ -35,7 +35,7 @@ internal static class RequestTracing
     /// <summary>Starts an operation span. Returns null if there is no listener.</summary>
     public static Activity? Start(string operation, string requestId, string? bucket)
     {
-        Name(operation);
+        SetName(operation);
 
         // Without an ASP.NET Core parent span, this becomes the server span.
         var activity = Source.StartActivity(operation, Activity.Current is null ? ActivityKind.Server : ActivityKind.Internal);

@@ -22,8 +22,8 @@ internal sealed partial class S3Pipeline(
     S3Router router,
     VerifiedRequest.Verifier verifier,
     Authorizer authorizer,
-    CrossOriginAccess crossOrigin,
-    WebsiteAnswers websites,
+    CorsEvaluator crossOrigin,
+    WebsiteHandler websites,
     EventIntents events,
     WriteQueue writes,
     AccessLogBuffer accessLogs,
@@ -31,7 +31,7 @@ internal sealed partial class S3Pipeline(
     ReaderRegistry readers,
     S3ResponseWriter writer,
     IEnumerable<IRequestObserver> observers,
-    ReadDamage damage,
+    CorruptionReporter damage,
     ReadOnlyMode readOnly,
     TimeProvider time,
     ILogger<S3Pipeline> logger)
@@ -48,7 +48,7 @@ internal sealed partial class S3Pipeline(
         S3Response response;
         try
         {
-            response = await AnswerAsync(exchange, context.RequestAborted);
+            response = await ProcessAsync(exchange, context.RequestAborted);
 
             // The client may read slowly, so pin only the data that the response needs.
             exchange.Reader?.KeepOnly(response.Reads);
@@ -63,14 +63,14 @@ internal sealed partial class S3Pipeline(
         catch (Exception e) when (context.RequestAborted.IsCancellationRequested || e is OperationCanceledException)
         {
             response = S3Errors.RequestTimeout;
-            Log.ClientGone(logger, exchange.RequestId, e.Message);
+            Log.ClientDisconnected(logger, exchange.RequestId, e.Message);
             context.Abort();
         }
         catch (Exception e)
         {
             // The headers were sent or the connection failed. Abort so that the client cannot mistake a partial body for a complete one.
             response = S3Errors.InternalError;
-            damage.Note(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+            damage.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
             Log.ResponseFailed(logger, exchange.RequestId, e);
             context.Abort();
         }
@@ -85,32 +85,32 @@ internal sealed partial class S3Pipeline(
     /// <summary>Writes an S3 error for a request that Kestrel could not parse.</summary>
     /// <param name="context">The placeholder request.</param>
     /// <param name="requestLine">The original request line, for logging.</param>
-    public async Task RefuseAsync(HttpContext context, S3Error error, string requestLine)
+    public async Task RejectAsync(HttpContext context, S3Error error, string requestLine)
     {
         var started = time.GetTimestamp();
         var exchange = new Exchange(context, _requestIds.Next());
-        Log.Unreadable(
+        Log.MalformedRequest(
             logger, exchange.RequestId, context.Connection.RemoteIpAddress?.ToString() ?? "-", LogText.Escape(error.Message), LogText.Escape(requestLine));
         var response = await writer.WriteAsync(context, exchange, error);
         Observe(exchange, response, time.GetElapsedTime(started));
     }
 
-    private async ValueTask<S3Response> AnswerAsync(Exchange exchange, CancellationToken cancellationToken)
+    private async ValueTask<S3Response> ProcessAsync(Exchange exchange, CancellationToken cancellationToken)
     {
         try
         {
             var incoming = parser.Parse(exchange.Context, exchange.RequestId);
             exchange.Incoming = incoming;
-            if (IsOfBrowser(incoming) && await AnswerBrowserAsync(exchange, incoming, cancellationToken) is { } answer)
+            if (IsBrowserRequest(incoming) && await HandleBrowserRequestAsync(exchange, incoming, cancellationToken) is { } browserResponse)
             {
-                return answer;
+                return browserResponse;
             }
 
-            var (definition, handler, refusal) = router.Route(incoming);
-            if (refusal?.Status == StatusCodes.Status400BadRequest)
+            var (definition, handler, routingError) = router.Route(incoming);
+            if (routingError?.Status == StatusCodes.Status400BadRequest)
             {
                 // Malformed requests are rejected before authentication.
-                return refusal;
+                return routingError;
             }
 
             exchange.Definition = definition;
@@ -121,13 +121,13 @@ internal sealed partial class S3Pipeline(
             exchange.Verified = verified;
             if (definition is null || handler is null)
             {
-                var error = refusal ?? S3Errors.NotImplemented;
-                return S3Response.Refuse(error).With("Allow", error.Status == StatusCodes.Status405MethodNotAllowed ? router.AllowedMethods(incoming) : null);
+                var error = routingError ?? S3Errors.NotImplemented;
+                return S3Response.FromError(error).With("Allow", error.Status == StatusCodes.Status405MethodNotAllowed ? router.AllowedMethods(incoming) : null);
             }
 
-            if (definition.Refuse?.Invoke(verified) is { } senseless)
+            if (definition.Validate?.Invoke(verified) is { } validationError)
             {
-                return senseless;
+                return validationError;
             }
 
             if (definition.TakesForm)
@@ -138,7 +138,7 @@ internal sealed partial class S3Pipeline(
                 exchange.Verified = verified;
             }
 
-            await SettleAsync(definition, cancellationToken);
+            await FlushQueuedWritesAsync(definition, cancellationToken);
             if (!definition.TakesBody)
             {
                 // A slow upload must not block garbage collection, so handlers that take a body register their own reads afterward.
@@ -159,7 +159,7 @@ internal sealed partial class S3Pipeline(
                 return S3Errors.AccessDenied;
             }
 
-            return await HandleAsync(handler, new S3Request(verified, definition, authorization) { Event = events.Of(verified, definition, authorization.Bucket) }, cancellationToken);
+            return await HandleAsync(handler, new S3Request(verified, definition, authorization) { Event = events.ForRequest(verified, definition, authorization.Bucket) }, cancellationToken);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -168,8 +168,8 @@ internal sealed partial class S3Pipeline(
     }
 
     /// <summary>Applies queued writes before another mutation, which may affect the same objects.</summary>
-    private ValueTask SettleAsync(S3OperationDefinition definition, CancellationToken cancellationToken)
-        => definition.Method is "GET" or "HEAD" || definition == PutObject.Definition ? ValueTask.CompletedTask : writes.SettleAsync(cancellationToken);
+    private ValueTask FlushQueuedWritesAsync(S3OperationDefinition definition, CancellationToken cancellationToken)
+        => definition.Method is "GET" or "HEAD" || definition == PutObject.Definition ? ValueTask.CompletedTask : writes.WaitForPendingAsync(cancellationToken);
 
     private async ValueTask<S3Response> HandleAsync(IS3Handler handler, S3Request request, CancellationToken cancellationToken)
     {
@@ -179,14 +179,14 @@ internal sealed partial class S3Pipeline(
         }
 
         var response = await handler.HandleAsync(request, cancellationToken);
-        events.Made(request.Event);
+        events.OnCommitted(request.Event);
         return response;
     }
 
     /// <summary>Maps an exception to an error response.</summary>
     private async ValueTask<S3Response> FailAsync(Exchange exchange, Exception e, CancellationToken cancellationToken)
     {
-        damage.Note(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+        damage.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
         var error = ExceptionErrors.Map(e);
         // 501 and 507 are expected rejections and appear only in the access log.
         if (error.Status is >= 500 and not (501 or 507))
@@ -203,16 +203,16 @@ internal sealed partial class S3Pipeline(
         return error;
     }
 
-    private static bool IsOfBrowser(IncomingRequest incoming)
+    private static bool IsBrowserRequest(IncomingRequest incoming)
         => incoming.IsWebsite || incoming.Headers.Origin.Count > 0 || incoming.Method == "OPTIONS";
 
     /// <summary>Handles CORS preflight and website requests. For other requests, records the CORS headers and returns null.</summary>
-    private async ValueTask<S3Response?> AnswerBrowserAsync(Exchange exchange, IncomingRequest incoming, CancellationToken cancellationToken)
+    private async ValueTask<S3Response?> HandleBrowserRequestAsync(Exchange exchange, IncomingRequest incoming, CancellationToken cancellationToken)
     {
         if (incoming.Method == "OPTIONS")
         {
-            (var refused, exchange.CrossOrigin) = await crossOrigin.PreflightAsync(incoming, cancellationToken);
-            return refused is null ? S3Response.Ok() : refused;
+            (var preflightError, exchange.CrossOrigin) = await crossOrigin.PreflightAsync(incoming, cancellationToken);
+            return preflightError is null ? S3Response.Ok() : preflightError;
         }
 
         if (incoming.Headers.Origin.Count > 0)
@@ -227,7 +227,7 @@ internal sealed partial class S3Pipeline(
 
         exchange.Reader = readers.Enter(metadata.PublishedSequence);
         exchange.Bucket = await metadata.FindBucketAsync(incoming.Bucket ?? "", cancellationToken);
-        return await websites.AnswerAsync(incoming, cancellationToken);
+        return await websites.HandleAsync(incoming, cancellationToken);
     }
 
     private void Observe(Exchange exchange, S3Response response, TimeSpan duration)
@@ -266,10 +266,10 @@ internal sealed partial class S3Pipeline(
     private static partial class Log
     {
         [LoggerMessage(1001, LogLevel.Debug, "Request {RequestId}: client disconnected: {Reason}")]
-        public static partial void ClientGone(ILogger logger, string requestId, string reason);
+        public static partial void ClientDisconnected(ILogger logger, string requestId, string reason);
 
         [LoggerMessage(1005, LogLevel.Information, "Malformed request {RequestId} from {Remote}: {Reason} Request line: {RequestLine}")]
-        public static partial void Unreadable(ILogger logger, string requestId, string remote, string reason, string requestLine);
+        public static partial void MalformedRequest(ILogger logger, string requestId, string remote, string reason, string requestLine);
 
         [LoggerMessage(1002, LogLevel.Error, "Request {RequestId}: failed to write the response; connection aborted")]
         public static partial void ResponseFailed(ILogger logger, string requestId, Exception exception);
@@ -305,7 +305,7 @@ internal sealed class Exchange(HttpContext context, string requestId)
     public string? Region { get; set; }
 
     /// <summary>The CORS response headers, if any.</summary>
-    public CrossOriginAnswer? CrossOrigin { get; set; }
+    public CorsResponse? CrossOrigin { get; set; }
 
     /// <summary>Whether Requester Pays applies.</summary>
     public bool IsRequesterCharged { get; set; }

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Pipeline;
 internal sealed class S3RequestParser(ImmutableArray<string> domains, params ImmutableArray<string> websiteDomains)
 {
     /// <summary>Represents an invalid Content-Length. The value is so large that subsequent data is never parsed as another request.</summary>
-    public const long NoLength = long.MaxValue;
+    public const long InvalidLength = long.MaxValue;
 
     // The longest suffix wins, so that s3.example.com is found before example.com.
     private readonly ImmutableArray<string> _domains = [.. domains.OrderByDescending(domain => domain.Length)];
@@ -19,9 +19,9 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
     /// <exception cref="S3Exception">InvalidURI, KeyTooLongError, or InvalidRequest for an invalid Content-Length.</exception>
     public IncomingRequest Parse(HttpContext context, string requestId)
     {
-        if (context.Request.ContentLength == NoLength)
+        if (context.Request.ContentLength == InvalidLength)
         {
-            throw new S3Exception(S3Errors.InvalidRequest.Because("Content-Length is not a length."));
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Content-Length is not a length."));
         }
 
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
@@ -36,10 +36,10 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
             Method = context.Request.Method,
             RawPath = path.ToString(),
             Query = parameters,
-            Headers = LinkHeaders.Add(context.Request.Headers, parameters, out var ofLink),
-            HeadersOfLink = ofLink,
+            Headers = PresignedHeaders.Merge(context.Request.Headers, parameters, out var queryHeaders),
+            PromotedHeaders = queryHeaders,
             Host = host,
-            OtherHosts = context.Features.Get<ForwardedFeature>()?.OtherHosts ?? [],
+            AlternateHosts = context.Features.Get<ForwardedFeature>()?.AlternateHosts ?? [],
             RemoteAddress = context.Connection.RemoteIpAddress,
             IsTls = context.Request.IsHttps,
             Bucket = bucket,

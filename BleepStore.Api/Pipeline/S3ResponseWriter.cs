@@ -7,7 +7,7 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>Writes all S3 responses: common headers, XML documents, errors and object data.</summary>
-internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage damage, ILogger<S3ResponseWriter> logger)
+internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionReporter damage, ILogger<S3ResponseWriter> logger)
 {
     private const int FirstBytes = 64 * 1024;
 
@@ -23,9 +23,9 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
     /// </summary>
     public async ValueTask<S3Response> WriteAsync(HttpContext context, Exchange exchange, S3Response response)
     {
-        if (response.Late is { } late)
+        if (response.Deferred is { } deferred)
         {
-            return await WriteLateAsync(context, exchange, late);
+            return await WriteDeferredAsync(context, exchange, deferred);
         }
 
         if (response.Content is { } content)
@@ -36,7 +36,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
             }
         }
 
-        WriteHead(context, exchange, response);
+        WriteHeaders(context, exchange, response);
         if (response.Document is not null || (response.Error is not null && response.Status != 304))
         {
             await WriteXmlAsync(context, exchange, response);
@@ -53,7 +53,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
         return response;
     }
 
-    private static void WriteHead(HttpContext context, Exchange exchange, S3Response response)
+    private static void WriteHeaders(HttpContext context, Exchange exchange, S3Response response)
     {
         context.Response.StatusCode = response.Status;
         var headers = context.Response.Headers;
@@ -167,16 +167,16 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
             try
             {
                 count = await content.ReadAsync(first.AsMemory(0, (int)Math.Min(first.Length, remaining)), context.RequestAborted);
-                WriteHead(context, exchange, response);
+                WriteHeaders(context, exchange, response);
                 context.Response.ContentLength = remaining;
                 first.AsMemory(0, count).CopyTo(output.GetMemory(Math.Max(1, count)));
             }
             catch (Exception e) when (!context.Response.HasStarted && e is not OperationCanceledException)
             {
                 S3Response failed = ExceptionErrors.Map(e);
-                damage.Note(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
-                Log.Unreadable(logger, exchange.RequestId, e);
-                WriteHead(context, exchange, failed);
+                damage.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+                Log.ReadFailed(logger, exchange.RequestId, e);
+                WriteHeaders(context, exchange, failed);
                 await WriteXmlAsync(context, exchange, failed);
                 return failed;
             }
@@ -187,7 +187,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
         }
         else
         {
-            WriteHead(context, exchange, response);
+            WriteHeaders(context, exchange, response);
             context.Response.ContentLength = 0;
         }
 
@@ -214,37 +214,37 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
         return response;
     }
 
-    private async Task<S3Response> WriteLateAsync(HttpContext context, Exchange exchange, Task<S3Response> late)
+    private async Task<S3Response> WriteDeferredAsync(HttpContext context, Exchange exchange, Task<S3Response> deferred)
     {
         try
         {
-            if (!await IsDoneWithinAsync(late, KeepAliveInterval))
+            if (!await IsDoneWithinAsync(deferred, KeepAliveInterval))
             {
-                return await KeepAliveAsync(context, exchange, late);
+                return await KeepAliveAsync(context, exchange, deferred);
             }
 
-            var response = await late;
+            var response = await deferred;
             exchange.Reader?.KeepOnly(response.Reads);
             return await WriteAsync(context, exchange, response);
         }
         finally
         {
             // A disconnect cancels the work, but its source data must stay pinned until it finishes.
-            await ((Task)late).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)deferred).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task<S3Response> KeepAliveAsync(HttpContext context, Exchange exchange, Task<S3Response> late)
+    private async Task<S3Response> KeepAliveAsync(HttpContext context, Exchange exchange, Task<S3Response> deferred)
     {
-        WriteHead(context, exchange, S3Response.Ok());
+        WriteHeaders(context, exchange, S3Response.Ok());
         context.Response.ContentType = "application/xml";
         await context.Response.BodyWriter.WriteAsync(S3XmlWriter.Declaration.ToArray(), context.RequestAborted);
-        while (!await IsDoneWithinAsync(late, KeepAliveInterval))
+        while (!await IsDoneWithinAsync(deferred, KeepAliveInterval))
         {
             await context.Response.BodyWriter.WriteAsync(" "u8.ToArray(), context.RequestAborted);
         }
 
-        var response = await late;
+        var response = await deferred;
         exchange.Reader?.KeepOnly(response.Reads);
         using (var document = DocumentOf(response, exchange))
         {
@@ -266,6 +266,6 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, ReadDamage dam
     private static partial class Log
     {
         [LoggerMessage(1011, LogLevel.Error, "Request {RequestId}: failed to read object data")]
-        public static partial void Unreadable(ILogger logger, string requestId, Exception exception);
+        public static partial void ReadFailed(ILogger logger, string requestId, Exception exception);
     }
 }

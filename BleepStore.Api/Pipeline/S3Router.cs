@@ -48,34 +48,34 @@ internal sealed class S3Router
     {
         if (!Methods.Contains(request.Method))
         {
-            return (null, null, S3Errors.BadRequest.Because("An error occurred when parsing the HTTP request."));
+            return (null, null, S3Errors.BadRequest.WithMessage("An error occurred when parsing the HTTP request."));
         }
 
         var resource = ResourceOf(request);
         Subresource? subresource = null;
         if (resource != S3Resource.Service && request.Method != "OPTIONS")
         {
-            subresource = Subresource.Find(request, out var refusal);
-            refusal ??= Subresource.RefuseParameters(request, subresource) ?? RefuseCopySource(request, subresource);
-            if (refusal is null && subresource?.Methods.Contains(request.Method) == false)
+            subresource = Subresource.Find(request, out var error);
+            error ??= Subresource.ValidateParameters(request, subresource) ?? ValidateCopySource(request, subresource);
+            if (error is null && subresource?.Methods.Contains(request.Method) == false)
             {
-                refusal = subresource.RefuseMethod(request.Method);
+                error = subresource.MethodNotAllowed(request.Method);
             }
 
-            if (refusal is not null)
+            if (error is not null)
             {
-                return (null, null, refusal);
+                return (null, null, error);
             }
         }
 
         // AWS also accepts DeleteObjects at an object path and deletes the keys listed in the body.
-        var addressee = subresource?.Name == "delete" ? S3Resource.Bucket : resource;
-        var chosen = _candidates.TryGetValue((request.Method, addressee), out var candidates)
-            ? candidates.FirstOrDefault(candidate => IsOf(candidate.Definition, subresource) && Matches(candidate.Definition, request))
+        var target = subresource?.Name == "delete" ? S3Resource.Bucket : resource;
+        var chosen = _candidates.TryGetValue((request.Method, target), out var candidates)
+            ? candidates.FirstOrDefault(candidate => HandlesSubresource(candidate.Definition, subresource) && Matches(candidate.Definition, request))
             : null;
         foreach (var parameter in request.Query.Parameters)
         {
-            if (!IsClaimed(chosen?.Definition, parameter) && IsRefusedUnclaimed(request.Method, parameter))
+            if (!IsClaimed(chosen?.Definition, parameter) && IsUnsupported(request.Method, parameter))
             {
                 return (null, null, S3Errors.NotImplemented.With("Header", parameter.Name));
             }
@@ -95,7 +95,7 @@ internal sealed class S3Router
         var subresource = resource == S3Resource.Service ? null : Subresource.Find(request, out _);
         var methods = _candidates
             .Where(pair => pair.Key.Resource == resource && subresource?.Methods.Contains(pair.Key.Method) != false
-                && pair.Value.Any(candidate => IsOf(candidate.Definition, subresource)))
+                && pair.Value.Any(candidate => HandlesSubresource(candidate.Definition, subresource)))
             .Select(pair => pair.Key.Method)
             .Order(StringComparer.Ordinal);
         return string.Join(", ", methods) is { Length: > 0 } allowed ? allowed : null;
@@ -104,7 +104,7 @@ internal sealed class S3Router
     private static S3Resource ResourceOf(IncomingRequest request)
         => request.Bucket is null ? S3Resource.Service : request.Key is null ? S3Resource.Bucket : S3Resource.Object;
 
-    private static bool IsOf(S3OperationDefinition definition, Subresource? subresource)
+    private static bool HandlesSubresource(S3OperationDefinition definition, Subresource? subresource)
         => subresource is null || definition.Query.Any(condition => Parameter(condition).SequenceEqual(subresource.Name));
 
     private static bool Matches(S3OperationDefinition definition, IncomingRequest request)
@@ -142,7 +142,7 @@ internal sealed class S3Router
     }
 
     // Only PUT requests can copy, so a copy source on these methods is an error.
-    private static S3Error? RefuseCopySource(IncomingRequest request, Subresource? subresource)
+    private static S3Error? ValidateCopySource(IncomingRequest request, Subresource? subresource)
         => request.Method is "GET" or "HEAD" or "DELETE" || (request.Method == "POST" && subresource?.Name == "uploadId")
             ? request.Header(CopySource.Header) is { } source
                 ? S3Errors.Argument(CopySource.Header, source, "You can only specify a copy source header for copy requests.")
@@ -156,7 +156,7 @@ internal sealed class S3Router
     }
 
     // An unsigned copy source in the query is not promoted to a header. Ignoring it would turn the copy into a PutObject.
-    private static bool IsRefusedUnclaimed(string method, QueryParameter parameter)
+    private static bool IsUnsupported(string method, QueryParameter parameter)
         => (Subresources.Contains(parameter.Name) && !IsIgnored(method, parameter))
             || parameter.Name.Equals("x-amz-copy-source", StringComparison.OrdinalIgnoreCase)
             || IsUnknownSubresource(method, parameter);
@@ -169,7 +169,7 @@ internal sealed class S3Router
             && parameter.Value.Length == 0
             && !SignatureParameters.Contains(parameter.Name)
             && !parameter.Name.StartsWith("X-Amz-", StringComparison.OrdinalIgnoreCase)
-            && !LinkHeaders.IsHeader(parameter.Name);
+            && !PresignedHeaders.IsHeader(parameter.Name);
 
     private sealed record Candidate(S3OperationDefinition Definition, IS3Handler Handler);
 }

@@ -17,11 +17,11 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
     private const string NoVersions = "This operation does not accept a version-id.";
 
     /// <summary>Object subresources that accept a version ID.</summary>
-    private static readonly FrozenSet<string> OfVersions = FrozenSet.ToFrozenSet(
+    private static readonly FrozenSet<string> VersionedSubresources = FrozenSet.ToFrozenSet(
         ["acl", "annotation", "attributes", "encryption", "legal-hold", "restore", "retention", "select", "tagging"], StringComparer.Ordinal);
 
     // Methods are listed in Allow header order.
-    private static readonly FrozenDictionary<string, Subresource> OfBuckets = Table(
+    private static readonly FrozenDictionary<string, Subresource> BucketSubresources = Table(
     [
         new("abac", "BUCKET_ABAC", "GET", "PUT"),
         new("accelerate", "ACCELERATE", "GET", "PUT"),
@@ -61,7 +61,7 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
         new("website", "WEBSITE", "DELETE", "GET", "PUT"),
     ]);
 
-    private static readonly FrozenDictionary<string, Subresource> OfObjects = Table(
+    private static readonly FrozenDictionary<string, Subresource> ObjectSubresources = Table(
     [
         new("acl", "ACL", "GET", "PUT"),
         new("annotation", "OBJECT_ANNOTATIONS", "DELETE", "GET", "PUT"),
@@ -80,32 +80,32 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
 
         // Bucket subresources that AWS also recognizes on object paths.
         .. new[] { "accelerate", "cors", "inventory", "lifecycle", "location", "logging", "notification", "policy", "replication", "requestPayment", "versioning", "versions", "website" }
-            .Select(name => OfBuckets[name]),
+            .Select(name => BucketSubresources[name]),
     ]);
 
     /// <summary>Returns the request's subresource, or null if it addresses the bucket or object itself.</summary>
     /// <param name="request">A request to a bucket or an object.</param>
-    /// <param name="refusal">Set if the request has conflicting subresources.</param>
-    public static Subresource? Find(IncomingRequest request, out S3Error? refusal)
+    /// <param name="error">Set if the request has conflicting subresources.</param>
+    public static Subresource? Find(IncomingRequest request, out S3Error? error)
     {
-        refusal = null;
-        var table = request.Key is null ? OfBuckets : OfObjects;
+        error = null;
+        var table = request.Key is null ? BucketSubresources : ObjectSubresources;
         Subresource? found = null;
-        var isAlone = true;
+        var isUnique = true;
         foreach (var parameter in request.Query.Parameters)
         {
             if (table.TryGetValue(parameter.Name, out var subresource) && subresource != found)
             {
-                isAlone = found is null;
+                isUnique = found is null;
                 found = subresource;
-                if (!isAlone)
+                if (!isUnique)
                 {
                     break;
                 }
             }
         }
 
-        if (isAlone && (found is null || request.Key is null || !request.Query.Contains(PartNumber)))
+        if (isUnique && (found is null || request.Key is null || !request.Query.Contains(PartNumber)))
         {
             return found;
         }
@@ -124,23 +124,23 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
             return table[WholePart];
         }
 
-        refusal = S3Errors.Argument("ResourceType", names[0], $"Conflicting query string parameters: {string.Join(", ", names)}");
+        error = S3Errors.Argument("ResourceType", names[0], $"Conflicting query string parameters: {string.Join(", ", names)}");
         return null;
     }
 
     /// <summary>Returns an error if the request has parameters that its operation does not accept; otherwise, null.</summary>
     /// <param name="request">A request to a bucket or an object.</param>
-    public static S3Error? RefuseParameters(IncomingRequest request, Subresource? subresource)
-        => (request.Key is null ? RefuseOnBucket(request, subresource) : RefuseOnObject(request, subresource))
+    public static S3Error? ValidateParameters(IncomingRequest request, Subresource? subresource)
+        => (request.Key is null ? ValidateForBucket(request, subresource) : ValidateForObject(request, subresource))
             ?? (request.Query["website"] is { Length: > 0 } value ? S3Errors.Argument("website", value, "The website parameter must not have a value") : null);
 
-    public S3Error RefuseMethod(string method) => S3Errors.MethodNotAllowed.With("Method", method).With("ResourceType", Type);
+    public S3Error MethodNotAllowed(string method) => S3Errors.MethodNotAllowed.With("Method", method).With("ResourceType", Type);
 
-    private static S3Error? RefuseOnBucket(IncomingRequest request, Subresource? subresource)
+    private static S3Error? ValidateForBucket(IncomingRequest request, Subresource? subresource)
     {
         if (subresource?.Name == PartNumber && subresource != Part)
         {
-            return S3Errors.InvalidRequest.Because("Object must have a valid key name.");
+            return S3Errors.InvalidRequest.WithMessage("Object must have a valid key name.");
         }
 
         // POST form uploads are exempt from the versionId check.
@@ -152,12 +152,12 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
                 subresource?.Name == "acl" && request.Method != "DELETE" ? "Invalid version id specified" : NoVersions);
         }
 
-        return subresource?.Name == "uploadId" && subresource.Methods.Contains(request.Method) ? S3Errors.InvalidRequest.Because("A key must be specified") : null;
+        return subresource?.Name == "uploadId" && subresource.Methods.Contains(request.Method) ? S3Errors.InvalidRequest.WithMessage("A key must be specified") : null;
     }
 
-    private static S3Error? RefuseOnObject(IncomingRequest request, Subresource? subresource)
+    private static S3Error? ValidateForObject(IncomingRequest request, Subresource? subresource)
     {
-        if (request.Query["versionId"] is { } versionId && (subresource is null ? request.Method == "PUT" : !OfVersions.Contains(subresource.Name)))
+        if (request.Query["versionId"] is { } versionId && (subresource is null ? request.Method == "PUT" : !VersionedSubresources.Contains(subresource.Name)))
         {
             return S3Errors.Argument("versionId", versionId, NoVersions);
         }
@@ -169,8 +169,8 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
 
         return request.Method != "GET" ? null : subresource?.Name switch
         {
-            "uploads" => S3Errors.InvalidRequest.Because("Key is not expected for the GET method ?uploads subresource"),
-            "versions" => S3Errors.InvalidRequest.Because("There is no such thing as the ?versions sub-resource for a key"),
+            "uploads" => S3Errors.InvalidRequest.WithMessage("Key is not expected for the GET method ?uploads subresource"),
+            "versions" => S3Errors.InvalidRequest.WithMessage("There is no such thing as the ?versions sub-resource for a key"),
             _ => null,
         };
     }

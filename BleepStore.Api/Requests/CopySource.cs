@@ -15,9 +15,9 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
     public const string VersionHeader = "x-amz-copy-source-version-id";
 
     /// <summary>Returns an error if a copy request has a body.</summary>
-    public static S3Error? RefuseBody(VerifiedRequest request)
+    public static S3Error? RejectBody(VerifiedRequest request)
         => request.Incoming.ContentLength is > 0
-            ? S3Errors.InvalidRequest.Because("The request included a body. Requests of this type must not include a non-empty body.")
+            ? S3Errors.InvalidRequest.WithMessage("The request included a body. Requests of this type must not include a non-empty body.")
             : null;
 
     /// <summary>Reads the header.</summary>
@@ -57,11 +57,11 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
     }
 
     /// <summary>Returns the permission required to read the source.</summary>
-    public static Requests.Demand Demand(IncomingRequest request)
+    public static Requests.AccessRequirement GetRequirement(IncomingRequest request)
     {
         var source = Parse(request);
         var action = source.VersionId is null ? "s3:GetObject" : "s3:GetObjectVersion";
-        return new Demand(action, S3Resource.Object, AclPermission.Read, source.Bucket, source.Key) { IsCopySource = true, VersionId = source.VersionId };
+        return new AccessRequirement(action, S3Resource.Object, AclPermission.Read, source.Bucket, source.Key) { IsCopySource = true, VersionId = source.VersionId };
     }
 
     /// <summary>Returns the source version ID for the response: the requested version or the current one.</summary>

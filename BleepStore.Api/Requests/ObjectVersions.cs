@@ -24,8 +24,8 @@ internal static class ObjectVersions
 
     /// <summary>Returns the response for an object or version that is missing or is a delete marker.</summary>
     /// <param name="request">A request whose object is null.</param>
-    /// <param name="isMarkerRefused">Whether a current delete marker returns MethodNotAllowed instead of NoSuchKey.</param>
-    public static S3Response Missing(S3Request request, bool isMarkerRefused = false)
+    /// <param name="rejectDeleteMarker">Whether a current delete marker returns MethodNotAllowed instead of NoSuchKey.</param>
+    public static S3Response Missing(S3Request request, bool rejectDeleteMarker = false)
     {
         var versionId = request.Query[Parameter];
         if (request.DeleteMarker is not { } marker)
@@ -33,12 +33,12 @@ internal static class ObjectVersions
             return versionId is null ? S3Errors.NoSuchKey.With("Key", request.Key) : NoSuchVersion(request.Key, versionId);
         }
 
-        if (versionId is null && !isMarkerRefused)
+        if (versionId is null && !rejectDeleteMarker)
         {
-            return S3Response.Refuse(S3Errors.NoSuchKey.With("Key", request.Key)).With(MarkerHeader, "true").With(IdHeader, marker.VersionId);
+            return S3Response.FromError(S3Errors.NoSuchKey.With("Key", request.Key)).With(MarkerHeader, "true").With(IdHeader, marker.VersionId);
         }
 
-        return S3Response.Refuse(S3Errors.MethodNotAllowed.With("Method", request.Incoming.Method).With("ResourceType", "DeleteMarker"))
+        return S3Response.FromError(S3Errors.MethodNotAllowed.With("Method", request.Incoming.Method).With("ResourceType", "DeleteMarker"))
             .With("Allow", "DELETE")
             .With("Last-Modified", HttpDate.Format(marker.LastModified))
             .With(MarkerHeader, "true")

@@ -83,10 +83,10 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     public ImmutableArray<S3Error> Errors { get; init; } = [];
 
     /// <summary>Optional validation that runs after authentication and before authorization.</summary>
-    public Func<VerifiedRequest, S3Error?>? Refuse { get; init; }
+    public Func<VerifiedRequest, S3Error?>? Validate { get; init; }
 
     /// <summary>Returns the required permissions. The caller must have all of them.</summary>
-    public required Func<IncomingRequest, ImmutableArray<Demand>> Demands { get; init; }
+    public required Func<IncomingRequest, ImmutableArray<AccessRequirement>> Requirements { get; init; }
 
     public bool TakesBody => RequestBody.Kind != S3BodyKind.None;
 
@@ -120,7 +120,7 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
 internal readonly record struct HeaderAction(string Header, string Action, string? Neutral = null)
 {
     /// <summary>Headers for CreateBucket: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html</summary>
-    public static readonly ImmutableArray<HeaderAction> OfNewBucket =
+    public static readonly ImmutableArray<HeaderAction> ForNewBucket =
     [
         new("x-amz-acl", "s3:PutBucketAcl"),
         new("x-amz-grant-read", "s3:PutBucketAcl"),
@@ -134,7 +134,7 @@ internal readonly record struct HeaderAction(string Header, string Action, strin
     ];
 
     /// <summary>Headers for operations that create an object.</summary>
-    public static readonly ImmutableArray<HeaderAction> OfNewObject =
+    public static readonly ImmutableArray<HeaderAction> ForNewObject =
     [
         new("x-amz-acl", "s3:PutObjectAcl"),
         new("x-amz-grant-read", "s3:PutObjectAcl"),
@@ -152,7 +152,7 @@ internal readonly record struct HeaderAction(string Header, string Action, strin
 /// <param name="Permission">The equivalent ACL permission, or null if an ACL cannot grant it.</param>
 /// <param name="Bucket">The target bucket, or null for the service.</param>
 /// <param name="Key">The target key, or null for a bucket or the service.</param>
-internal sealed record Demand(string Action, S3Resource Resource, AclPermission? Permission = null, string? Bucket = null, string? Key = null)
+internal sealed record AccessRequirement(string Action, S3Resource Resource, AclPermission? Permission = null, string? Bucket = null, string? Key = null)
 {
     /// <summary>Whether the permission applies to the source of a copy.</summary>
     public bool IsCopySource { get; init; }
@@ -164,42 +164,42 @@ internal sealed record Demand(string Action, S3Resource Resource, AclPermission?
     public bool IsPerKey { get; init; }
 
     /// <summary>Whether the check is skipped on buckets without Object Lock.</summary>
-    public bool IsOfObjectLock { get; init; }
+    public bool RequiresObjectLock { get; init; }
 
     /// <summary>Whether the permission sets an attribute, such as tags, on the object being created.</summary>
-    public bool IsOfNewObject { get; init; }
+    public bool AppliesToNewObject { get; init; }
 
     /// <summary>The key whose existence would be revealed, or null for an actual list request.</summary>
     public string? ListedKey { get; init; }
 
     /// <summary>The permission required to learn whether the key exists: ListBucket with the key as the prefix.</summary>
-    public Demand Listing => new("s3:ListBucket", S3Resource.Bucket, AclPermission.Read, Bucket) { IsCopySource = IsCopySource, ListedKey = Key };
+    public AccessRequirement Listing => new("s3:ListBucket", S3Resource.Bucket, AclPermission.Read, Bucket) { IsCopySource = IsCopySource, ListedKey = Key };
 
     /// <summary>Requires a service-level permission, which every account root has.</summary>
     /// <param name="action">IAM action.</param>
     /// <param name="bucket">The bucket name for the resource ARN, or null for all buckets. No bucket record is evaluated.</param>
-    public static Demand OnService(string action, string? bucket = null) => new(action, S3Resource.Service, Bucket: bucket);
+    public static AccessRequirement OnService(string action, string? bucket = null) => new(action, S3Resource.Service, Bucket: bucket);
 
     /// <summary>Requires a permission on the request's bucket.</summary>
-    public static Demand OnBucket(string action, AclPermission? permission, IncomingRequest request)
+    public static AccessRequirement OnBucket(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Bucket, permission, request.Bucket);
 
     /// <summary>Requires a permission on the request's key, evaluated against the bucket without loading the object.</summary>
-    public static Demand OnKey(string action, AclPermission? permission, IncomingRequest request)
+    public static AccessRequirement OnKey(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Bucket, permission, request.Bucket, request.Key);
 
     /// <summary>Requires permission to delete a key. Deleting a specific version is a separate action that ACLs cannot grant.</summary>
-    public static Demand OnKeyVersion(string? versionId, IncomingRequest request)
+    public static AccessRequirement OnKeyVersion(string? versionId, IncomingRequest request)
         => versionId is null
             ? OnKey("s3:DeleteObject", AclPermission.Write, request)
             : OnKey("s3:DeleteObjectVersion", permission: null, request) with { VersionId = versionId };
 
     /// <summary>Requires a permission on the object. Only callers with list permission learn that an object is missing.</summary>
-    public static Demand OnObject(string action, AclPermission? permission, IncomingRequest request)
+    public static AccessRequirement OnObject(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Object, permission, request.Bucket, request.Key);
 
     /// <summary>Requires <paramref name="versionAction"/> if the request specifies a version, or <paramref name="action"/> otherwise.</summary>
-    public static Demand OnObjectVersion(string action, string versionAction, AclPermission? permission, IncomingRequest request)
+    public static AccessRequirement OnObjectVersion(string action, string versionAction, AclPermission? permission, IncomingRequest request)
         => request.Query["versionId"] is { } versionId
             ? OnObject(versionAction, permission, request) with { VersionId = versionId }
             : OnObject(action, permission, request);

@@ -46,7 +46,7 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     public string CallerId => IdOf(Caller);
 
     /// <summary>If set, the request may overwrite or delete only objects owned by this account.</summary>
-    public string? WritesOnlyOf => authorization.WritesOnlyOf;
+    public string? RequiredOwnerId => authorization.RequiredOwnerId;
 
     /// <summary>The owner ID that AWS reports for anonymous uploads.</summary>
     public const string AnonymousId = "65a011a29cdf8ec533ec3d1ccaae921c";
@@ -61,13 +61,13 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     public RequestBody OpenBody(BodyRequirements requirements) => RequestBody.Open(Incoming, Verified.Payload, requirements);
 
     /// <summary>Reads the entire body, or returns the copy already read during authorization.</summary>
-    /// <param name="integrityMustBeSent">Whether Content-MD5 or a checksum is required.</param>
-    public async ValueTask<ReadOnlyMemory<byte>> ReadDocumentAsync(CancellationToken cancellationToken, bool integrityMustBeSent = false)
+    /// <param name="requireChecksum">Whether Content-MD5 or a checksum is required.</param>
+    public async ValueTask<ReadOnlyMemory<byte>> ReadDocumentAsync(CancellationToken cancellationToken, bool requireChecksum = false)
     {
-        var requirements = BodyRequirements.Document(S3Limits.MaxXmlBytes) with { IntegrityMustBeSent = integrityMustBeSent };
+        var requirements = BodyRequirements.Document(S3Limits.MaxXmlBytes) with { RequiresChecksum = requireChecksum };
         if (authorization.Document is { } known)
         {
-            BodyPromises.Read(Incoming, Verified.Payload, requirements);
+            ExpectedDigests.Read(Incoming, Verified.Payload, requirements);
             return known;
         }
 
@@ -96,16 +96,16 @@ internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Obj
     /// <summary>
     /// The caller's account ID if write access comes only from the bucket ACL, which does not permit overwriting or deleting other accounts' objects.
     /// </summary>
-    public string? WritesOnlyOf { get; init; }
+    public string? RequiredOwnerId { get; init; }
 
     public static readonly AuthorizedRecords None = new(null, null, null, null);
 
     /// <summary>Returns a copy with the target key's records. A null record, marker or owner keeps the existing value.</summary>
-    public AuthorizedRecords WithTarget(ObjectRecord? record, ReadOnlyMemory<byte>? inlineBody, ObjectRecord? marker, string? writesOnlyOf) => this with
+    public AuthorizedRecords WithTarget(ObjectRecord? record, ReadOnlyMemory<byte>? inlineBody, ObjectRecord? marker, string? requiredOwnerId) => this with
     {
         Object = record ?? Object,
         InlineBody = inlineBody,
         DeleteMarker = marker ?? DeleteMarker,
-        WritesOnlyOf = writesOnlyOf ?? WritesOnlyOf,
+        RequiredOwnerId = requiredOwnerId ?? RequiredOwnerId,
     };
 }

@@ -11,26 +11,26 @@ internal sealed class ConsoleAddresses(BleepStoreOptions options)
     private int? _adminPort = options.Server.AdminPort;
     private readonly Lazy<bool> _isLocal = new(() => ListenAddress.IsLoopback(options.Server.AdminHost));
 
-    public bool IsOn => options.Console.IsEnabled && _adminPort is not null;
+    public bool IsEnabled => options.Console.IsEnabled && _adminPort is not null;
 
     /// <summary>Records the ports that the listeners are bound to.</summary>
     public void Bind(Uri s3, Uri? admin) => (_s3Port, _adminPort) = (s3.Port, admin?.Port);
 
     /// <summary>Returns the S3 URL for a request to the console.</summary>
-    public string S3For(HttpRequest request) => options.Console.S3Url ?? Beside(request, _s3Port);
+    public string S3For(HttpRequest request) => options.Console.S3Url ?? WithPort(request, _s3Port);
 
     /// <summary>Returns the console's origin for a request to S3, or null if the console is disabled.</summary>
     public string? OriginFor(HttpRequest request)
-        => !IsOn ? null : options.Console.Url is { } url ? new Uri(url).GetLeftPart(UriPartial.Authority) : Beside(request, _adminPort!.Value);
+        => !IsEnabled ? null : options.Console.Url is { } url ? new Uri(url).GetLeftPart(UriPartial.Authority) : WithPort(request, _adminPort!.Value);
 
     /// <summary>Returns the console URL for a request to S3, or null if that client cannot reach the console.</summary>
     public string? PageFor(HttpRequest request)
-        => !IsOn ? null
+        => !IsEnabled ? null
             : options.Console.Url is { } url ? url.TrimEnd('/') + ConsolePages.Path
-            : !_isLocal.Value || IsLoopback(request.Host.Host) ? Beside(request, _adminPort!.Value) + ConsolePages.Path
+            : !_isLocal.Value || IsLoopback(request.Host.Host) ? WithPort(request, _adminPort!.Value) + ConsolePages.Path
             : null;
 
-    private static string Beside(HttpRequest request, int port)
+    private static string WithPort(HttpRequest request, int port)
         => string.Create(CultureInfo.InvariantCulture, $"{request.Scheme}://{request.Host.Host}:{port}");
 
     private static bool IsLoopback(string host)

@@ -6,7 +6,7 @@ namespace BleepStore.Api.WebConsole;
 
 /// <summary>Serves the console's ZIP download and permission endpoints. Requests are signed like S3 requests and run with the signer's permissions.</summary>
 internal sealed partial class ConsoleApi(
-    ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsoleRights rights, ILogger<ConsoleApi> logger)
+    ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsolePermissions rights, ILogger<ConsoleApi> logger)
 {
     public const string RightsPath = ConsolePages.Path + "rights";
 
@@ -15,10 +15,10 @@ internal sealed partial class ConsoleApi(
     private readonly RequestIds _requestIds = new();
 
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
-    public bool Takes(HttpContext context) => addresses.IsOn && (context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", RightsPath);
+    public bool CanHandle(HttpContext context) => addresses.IsEnabled && (context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", RightsPath);
 
     /// <summary>Handles the request. A failure mid-response aborts the connection so that a truncated download does not look complete.</summary>
-    public async Task AnswerAsync(HttpContext context)
+    public async Task HandleAsync(HttpContext context)
     {
         var requestId = _requestIds.Next();
         context.Response.Headers.CacheControl = "no-store";
@@ -45,7 +45,7 @@ internal sealed partial class ConsoleApi(
         {
             if (!context.RequestAborted.IsCancellationRequested)
             {
-                Log.Cut(logger, requestId, e);
+                Log.ResponseAborted(logger, requestId, e);
             }
 
             context.Abort();
@@ -55,6 +55,6 @@ internal sealed partial class ConsoleApi(
     private static partial class Log
     {
         [LoggerMessage(1421, LogLevel.Error, "Console request {RequestId} failed; the response was aborted")]
-        public static partial void Cut(ILogger logger, string requestId, Exception exception);
+        public static partial void ResponseAborted(ILogger logger, string requestId, Exception exception);
     }
 }

@@ -15,7 +15,7 @@ namespace BleepStore.Api.WebConsole;
 /// Streams multiple objects as a ZIP archive, because a page served over plain HTTP cannot stream one to disk itself. The request uses a presigned
 /// URL, and each object is read with the signer's permissions.
 /// </summary>
-internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMetadataStore metadata, ReaderRegistry readers)
+internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler read, IMetadataStore metadata, ReaderRegistry readers)
 {
     private const string Missing = "Not in this archive.txt";
     private const int MaxFormBytes = 64 << 20;
@@ -38,7 +38,7 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMe
         using var keys = Parse(form["keys"].ToString());
         context.Response.ContentType = "application/zip";
         context.Response.Headers.ContentDisposition = "attachment; filename*=UTF-8''" + Uri.EscapeDataString(form["name"].ToString());
-        await using var output = new GatheringStream(context.Response.Body);
+        await using var output = new SyncWriteBufferStream(context.Response.Body);
         await WriteAsync(output, request, bucket, form["prefix"].ToString(), keys.RootElement, context.RequestAborted);
         await output.FlushAsync(context.RequestAborted);
     }
@@ -62,7 +62,7 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMe
         foreach (var element in keys.EnumerateArray())
         {
             var key = element.GetString() ?? "";
-            if (await AddAsync(archive, VerifiedRequest.Verifier.OfObject(request, bucket, key), NameOf(key, prefix), cancellationToken) is { } refusal)
+            if (await AddAsync(archive, VerifiedRequest.Verifier.ForObject(request, bucket, key), NameOf(key, prefix), cancellationToken) is { } refusal)
             {
                 missing.Append(key).Append(": ").AppendLine(refusal.Message);
             }
@@ -88,15 +88,15 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectRead read, IMe
             return refusal ?? S3Errors.AccessDenied;
         }
 
-        var answer = await read.AnswerAsync(new S3Request(request, GetObject.Definition, records), withContent: true, cancellationToken);
-        if (answer.Error is not null)
+        var response = await read.HandleAsync(new S3Request(request, GetObject.Definition, records), withContent: true, cancellationToken);
+        if (response.Error is not null)
         {
-            return answer.Error;
+            return response.Error;
         }
 
         // The client may download slowly, so protect only this object's blobs from garbage collection.
-        await using var content = answer.Content ?? Stream.Null;
-        reader.KeepOnly(answer.Reads);
+        await using var content = response.Content ?? Stream.Null;
+        reader.KeepOnly(response.Reads);
         var entry = archive.CreateEntry(name, CompressionLevel.Fastest);
         if (records.Object is { } found)
         {

@@ -7,7 +7,7 @@ namespace BleepStore.Api.WebConsole;
 internal sealed class ConsoleOrigin(ConsoleAddresses addresses)
 {
     /// <summary>Adds CORS headers for the console's origin. Returns true if the request was a preflight and is now complete.</summary>
-    public bool TryAnswer(HttpContext context)
+    public bool TryHandle(HttpContext context)
     {
         var request = context.Request;
         if (request.Headers.Origin is not [{ Length: > 0 } origin] || origin != addresses.OriginFor(request))

@@ -13,17 +13,17 @@ internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses a
     private readonly ConsoleFiles _files = new();
 
     /// <summary>Handles a request for a console file. Returns false for any other request.</summary>
-    public async ValueTask<bool> TryAnswerAsync(HttpContext context)
+    public async ValueTask<bool> TryHandleAsync(HttpContext context)
     {
         var request = context.Request;
-        if (!addresses.IsOn || !(HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method)) || request.Path.Value is not { } path)
+        if (!addresses.IsEnabled || !(HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method)) || request.Path.Value is not { } path)
         {
             return false;
         }
 
         if (path is "/" or "/console")
         {
-            if (path == "/" && !WelcomePage.IsAskedFor(request))
+            if (path == "/" && !WelcomePage.IsBrowserNavigation(request))
             {
                 return false;
             }

@@ -18,17 +18,17 @@ internal static class BrokerResources
 
     public static BrokerEndpoints AddBrokers(this IDistributedApplicationBuilder builder, HostSettings settings)
     {
-        var hasContainers = settings.Containers ?? ContainerEngine.Answers();
+        var hasContainers = settings.Containers ?? ContainerEngine.IsAvailable();
         return new(
-            hasContainers ? builder.AddContainer("redis", "redis", "7.4").WithPort(RedisPort) : builder.AddRedisProgram(),
-            hasContainers ? builder.AddContainer("rabbitmq", "rabbitmq", "4.0-management").WithPort(RabbitMqPort) : builder.AddRabbitMqProgram(),
+            hasContainers ? builder.AddContainer("redis", "redis", "7.4").WithPort(RedisPort) : builder.AddRedisExecutable(),
+            hasContainers ? builder.AddContainer("rabbitmq", "rabbitmq", "4.0-management").WithPort(RabbitMqPort) : builder.AddRabbitMqExecutable(),
             hasContainers ? builder.AddKafka() : null);
     }
 
     /// <summary>
     /// Publishes all events to Redis and registers the bucket notification targets <c>redis</c>, <c>rabbitmq</c> and, if available, <c>kafka</c>.
     /// </summary>
-    public static void Tell(this IResourceBuilder<BleepStoreResource> store, BrokerEndpoints brokers)
+    public static void PublishTo(this IResourceBuilder<BleepStoreResource> store, BrokerEndpoints brokers)
     {
         store
             .WithEnvironment("BLEEPSTORE__QUEUE__ENABLED", "true")
@@ -70,30 +70,30 @@ internal static class BrokerResources
             .GetEndpoint(Tcp);
     }
 
-    private static EndpointReference AddRedisProgram(this IDistributedApplicationBuilder builder)
+    private static EndpointReference AddRedisExecutable(this IDistributedApplicationBuilder builder)
     {
         var port = LoopbackPort.Claim(0, "redis");
-        return builder.AddProgram("redis", "/usr/bin/redis-server", "redis-server", port, FolderOf("redis"))
-            .WithArgs("--bind", "127.0.0.1", "--port", Text(port), "--appendonly", "yes", "--save", "", "--dir", FolderOf("redis"))
+        return builder.AddBrokerExecutable("redis", "/usr/bin/redis-server", "redis-server", port, CreateDataDirectory("redis"))
+            .WithArgs("--bind", "127.0.0.1", "--port", Text(port), "--appendonly", "yes", "--save", "", "--dir", CreateDataDirectory("redis"))
             .GetEndpoint(Tcp);
     }
 
-    private static EndpointReference AddRabbitMqProgram(this IDistributedApplicationBuilder builder)
+    private static EndpointReference AddRabbitMqExecutable(this IDistributedApplicationBuilder builder)
     {
-        var (port, nodePort, namesPort, folder) = (LoopbackPort.Claim(0, "rabbitmq"), LoopbackPort.Claim(0, "rabbitmq"), LoopbackPort.Claim(0, "rabbitmq"), FolderOf("rabbitmq"));
+        var (port, nodePort, epmdPort, folder) = (LoopbackPort.Claim(0, "rabbitmq"), LoopbackPort.Claim(0, "rabbitmq"), LoopbackPort.Claim(0, "rabbitmq"), CreateDataDirectory("rabbitmq"));
         File.WriteAllText(Path.Join(folder, "enabled_plugins"), "[].");
         File.WriteAllText(Path.Join(folder, "rabbitmq.conf"), $"listeners.tcp.1 = 127.0.0.1:{Text(port)}\nlog.console = true\nlog.file = false\ndisk_free_limit.absolute = 50MB\n");
 
         // Run epmd as a resource. Otherwise RabbitMQ starts its own and leaves it running after shutdown.
-        var names = builder.AddExecutable("rabbitmq-names", "epmd", folder, "-port", Text(namesPort), "-address", "127.0.0.1");
-        var server = builder.AddProgram("rabbitmq", "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server", port, folder)
-            .WaitForStart(names)
+        var epmd = builder.AddExecutable("rabbitmq-names", "epmd", folder, "-port", Text(epmdPort), "-address", "127.0.0.1");
+        var server = builder.AddBrokerExecutable("rabbitmq", "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server", port, folder)
+            .WaitForStart(epmd)
             .WithEnvironment(context =>
             {
                 foreach (var (name, value) in new[]
                 {
                     ("HOME", folder), ("RABBITMQ_NODENAME", $"bleepstore{Text(port)}@localhost"), ("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1"), ("RABBITMQ_NODE_PORT", Text(port)),
-                    ("RABBITMQ_DIST_PORT", Text(nodePort)), ("ERL_EPMD_PORT", Text(namesPort)), ("ERL_EPMD_ADDRESS", "127.0.0.1"), ("RABBITMQ_MNESIA_BASE", Path.Join(folder, "mnesia")),
+                    ("RABBITMQ_DIST_PORT", Text(nodePort)), ("ERL_EPMD_PORT", Text(epmdPort)), ("ERL_EPMD_ADDRESS", "127.0.0.1"), ("RABBITMQ_MNESIA_BASE", Path.Join(folder, "mnesia")),
                     ("RABBITMQ_LOG_BASE", Path.Join(folder, "log")), ("RABBITMQ_PID_FILE", Path.Join(folder, "pid")),
                     ("RABBITMQ_ENABLED_PLUGINS_FILE", Path.Join(folder, "enabled_plugins")), ("RABBITMQ_CONFIG_FILE", Path.Join(folder, "rabbitmq.conf")),
                     ("RABBITMQ_CONF_ENV_FILE", Path.Join(folder, "none")), ("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}"),
@@ -105,16 +105,16 @@ internal static class BrokerResources
                     context.EnvironmentVariables[name] = value;
                 }
             });
-        names.WithParentRelationship(server);
+        epmd.WithParentRelationship(server);
         return server.GetEndpoint(Tcp);
     }
 
-    private static IResourceBuilder<ExecutableResource> AddProgram(this IDistributedApplicationBuilder builder, string name, string program, string package, int port, string folder)
+    private static IResourceBuilder<ExecutableResource> AddBrokerExecutable(this IDistributedApplicationBuilder builder, string name, string program, string package, int port, string folder)
         => File.Exists(program)
             ? builder.AddExecutable(name, program, folder).WithEndpoint(port: port, targetPort: port, name: Tcp, scheme: Tcp, isProxied: false)
             : throw new SettingException($"The 'events' and 'full' profiles require {name}. Start a container runtime such as Docker, or install the {package} package.");
 
-    private static string FolderOf(string name) => Directory.CreateDirectory(Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}", name)).FullName;
+    private static string CreateDataDirectory(string name) => Directory.CreateDirectory(Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}", name)).FullName;
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

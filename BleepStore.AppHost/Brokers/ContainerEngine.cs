@@ -6,10 +6,10 @@ namespace BleepStore.AppHost.Brokers;
 /// <summary>Detects a container runtime. Without one, container resources wait indefinitely.</summary>
 internal static class ContainerEngine
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns true if the runtime that Aspire would use is responding.</summary>
-    public static bool Answers()
+    public static bool IsAvailable()
     {
         var program = Environment.GetEnvironmentVariable("ASPIRE_CONTAINER_RUNTIME") is { Length: > 0 } runtime ? runtime : "docker";
         try
@@ -19,7 +19,7 @@ internal static class ContainerEngine
             process.ErrorDataReceived += (_, _) => { };
             process.BeginOutputReadLine();
             process.BeginErrorReadLine();
-            if (process.WaitForExit(Patience))
+            if (process.WaitForExit(ProbeTimeout))
                 return process.ExitCode == 0;
 
             process.Kill();

@@ -38,8 +38,8 @@ internal sealed class EmulatorResources(IDistributedApplicationBuilder builder)
         if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Join(folder, OperatingSystem.IsWindows() ? "npm.cmd" : "npm"))))
             throw new SettingException("The 'clouds' profile requires Node.js and npm to run the Azure and Firestore emulators. Install them and add them to PATH.");
 
-        var isThere = File.GetLastWriteTimeUtc(Path.Join(_scripts, "node_modules", ".package-lock.json")) > File.GetLastWriteTimeUtc(Path.Join(_scripts, "package-lock.json"));
-        return isThere
+        var isInstalled = File.GetLastWriteTimeUtc(Path.Join(_scripts, "node_modules", ".package-lock.json")) > File.GetLastWriteTimeUtc(Path.Join(_scripts, "package-lock.json"));
+        return isInstalled
             ? builder.AddExecutable("emulator-packages", "npm", _scripts, "--version")
             : builder.AddExecutable("emulator-packages", "npm", _scripts, "ci", "--ignore-scripts", "--loglevel=error");
     }

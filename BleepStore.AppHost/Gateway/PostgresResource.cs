@@ -13,14 +13,14 @@ internal static class PostgresBuilderExtensions
 {
     private const string Tcp = "tcp";
     private const int Port = 5432;
-    private const int ProgramPort = 15432;
+    private const int ExecutablePort = 15432;
     private const string User = "postgres";
     private const string Password = "postgres";
 
     public static PostgresResource AddPostgres(this IDistributedApplicationBuilder builder, bool? containers)
     {
-        if (!(containers ?? ContainerEngine.Answers()))
-            return builder.AddPostgresProgram();
+        if (!(containers ?? ContainerEngine.IsAvailable()))
+            return builder.AddPostgresExecutable();
 
         var container = builder.AddContainer("postgres", "postgres", "17.6")
             .WithEndpoint(targetPort: Port, name: Tcp, scheme: Tcp)
@@ -28,14 +28,14 @@ internal static class PostgresBuilderExtensions
         return new(container, ConnectionString(container.GetEndpoint(Tcp)));
     }
 
-    private static PostgresResource AddPostgresProgram(this IDistributedApplicationBuilder builder)
+    private static PostgresResource AddPostgresExecutable(this IDistributedApplicationBuilder builder)
     {
         var programs = Directory.Exists("/usr/lib/postgresql") ? Directory.GetDirectories("/usr/lib/postgresql").Order(StringComparer.Ordinal).LastOrDefault() : null;
         if (programs is null)
             throw new SettingException("The 'gateway' profile requires PostgreSQL. Start a container runtime such as Docker, or install the postgresql package.");
 
         // The directory is named after the port. The port is free, so no running server uses the directory and it is safe to delete.
-        var portNumber = LoopbackPort.Find(ProgramPort) ?? LoopbackPort.Claim(0, "postgres");
+        var portNumber = LoopbackPort.Find(ExecutablePort) ?? LoopbackPort.Claim(0, "postgres");
         var port = portNumber.ToString(CultureInfo.InvariantCulture);
         var folder = Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}", "postgres", port);
         if (Directory.Exists(folder))

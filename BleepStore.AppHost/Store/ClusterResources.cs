@@ -6,8 +6,8 @@ namespace BleepStore.AppHost.Store;
 /// <summary>Adds a three-node cluster with one data directory per node. Stop any node from the dashboard to test failover.</summary>
 internal static class ClusterResources
 {
-    private const int Machines = 3;
-    private const int PortsPerMachine = 10;
+    private const int NodeCount = 3;
+    private const int PortsPerNode = 10;
 
     public static IReadOnlyList<IResourceBuilder<BleepStoreResource>> AddCluster(this IDistributedApplicationBuilder builder, HostSettings settings)
     {
@@ -19,27 +19,27 @@ internal static class ClusterResources
 
         var data = Path.Join(settings.DataDirectory ?? Path.GetFullPath("../data", builder.AppHostDirectory), "cluster");
         var secret = ReadSecret(data);
-        var machines = new List<IResourceBuilder<BleepStoreResource>>();
-        for (var machine = 0; machine < Machines; machine++)
+        var nodes = new List<IResourceBuilder<BleepStoreResource>>();
+        for (var node = 0; node < NodeCount; node++)
         {
-            var name = machine == 0 ? "bleepstore" : $"bleepstore-{Text(machine + 1)}";
-            var store = builder.AddStore(name, (machine == 0 ? settings : settings.WithFreePorts()).In(Path.Join(data, NodeOf(machine))))
+            var name = node == 0 ? "bleepstore" : $"bleepstore-{Text(node + 1)}";
+            var store = builder.AddStore(name, (node == 0 ? settings : settings.WithFreePorts()).WithDataDirectory(Path.Join(data, GetNodeId(node))))
                 .WithEnvironment("BLEEPSTORE__CLUSTER__ENABLED", "true")
-                .WithEnvironment("BLEEPSTORE__CLUSTER__NODE_ID", NodeOf(machine))
+                .WithEnvironment("BLEEPSTORE__CLUSTER__NODE_ID", GetNodeId(node))
                 .WithEnvironment("BLEEPSTORE__CLUSTER__SECRET", secret)
                 .WithEnvironment("BLEEPSTORE__CLUSTER__BIND_ADDR", "127.0.0.1");
-            for (var peer = 0; peer < Machines; peer++)
+            for (var peer = 0; peer < NodeCount; peer++)
             {
                 // Peer addresses must stay the same across restarts, so the ports are fixed.
                 store
-                    .WithEnvironment($"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ID", NodeOf(peer))
-                    .WithEnvironment($"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ADDR", $"127.0.0.1:{Text(settings.ClusterPort + (peer * PortsPerMachine))}");
+                    .WithEnvironment($"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ID", GetNodeId(peer))
+                    .WithEnvironment($"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ADDR", $"127.0.0.1:{Text(settings.ClusterPort + (peer * PortsPerNode))}");
             }
 
-            machines.Add(store);
+            nodes.Add(store);
         }
 
-        return machines;
+        return nodes;
     }
 
     private static string ReadSecret(string data)
@@ -57,7 +57,7 @@ internal static class ClusterResources
         return File.ReadAllText(path).Trim();
     }
 
-    private static string NodeOf(int machine) => "n" + Text(machine + 1);
+    private static string GetNodeId(int node) => "n" + Text(node + 1);
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -25,12 +25,12 @@ internal static class StoreResource
     }
 
     /// <summary>Adds a credential parameter that defaults to the server's own setting.</summary>
-    private static IResourceBuilder<ParameterResource> AddKey(this IDistributedApplicationBuilder builder, string name, string serversOwn, string standard)
+    private static IResourceBuilder<ParameterResource> AddKey(this IDistributedApplicationBuilder builder, string name, string serverKey, string defaultValue)
         => builder.TryCreateResourceBuilder<ParameterResource>(name, out var present) ? present
             : builder.ExecutionContext.IsPublishMode ? builder.AddParameter(name, secret: true)
-            : builder.AddParameter(name, Given(builder, name) ?? builder.Configuration[serversOwn] ?? standard, secret: true);
+            : builder.AddParameter(name, GetParameterValue(builder, name) ?? builder.Configuration[serverKey] ?? defaultValue, secret: true);
 
-    private static string? Given(IDistributedApplicationBuilder builder, string parameter)
+    private static string? GetParameterValue(IDistributedApplicationBuilder builder, string parameter)
         => builder.Configuration[$"Parameters:{parameter}"] is { Length: > 0 } value ? value : null;
 
     /// <summary>Publishes the server as a container. A project resource cannot mount a volume and would lose its data on every deployment.</summary>
@@ -45,9 +45,9 @@ internal static class StoreResource
         // Use the same bleepstore.yaml as when the server project is started with dotnet run.
         store.WithWorkingDirectory("../BleepStore.Api")
             .WithServerPort(S3, settings.S3Port)
-            .WithUsersSettings()
-            .WithUsersTelemetry(settings)
-            .WithConsoleLines();
+            .WithInheritedSettings()
+            .WithTelemetry(settings)
+            .WithLifecycleLogging();
         store.WithData(settings.DataDirectory);
         if (settings.AdminPort is { } adminPort)
             store.WithServerPort(Admin, adminPort);
@@ -69,7 +69,7 @@ internal static class StoreResource
     private static void WithData(this IResourceBuilder<BleepStoreResource> store, string? directory)
     {
         var checkout = Path.GetFullPath("..", store.ApplicationBuilder.AppHostDirectory);
-        var folder = directory ?? FullPathOf("BLEEPSTORE__DATA");
+        var folder = directory ?? GetPathFromEnvironment("BLEEPSTORE__DATA");
         store.WithDataBindMount(folder ?? Path.Join(checkout, "data"));
         if (folder is not null)
             return;
@@ -80,41 +80,41 @@ internal static class StoreResource
             context.EnvironmentVariables["BLEEPSTORE_CHECKOUT"] = checkout;
             foreach (var variable in (string[])["BLEEPSTORE__METADATA__SQLITE__PATH", "BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"])
             {
-                if (FullPathOf(variable) is { } path)
+                if (GetPathFromEnvironment(variable) is { } path)
                     context.EnvironmentVariables[variable] = path;
             }
         });
     }
 
     /// <summary>Lets the inherited environment and the server's configuration file supply settings that were not passed as arguments.</summary>
-    private static IResourceBuilder<BleepStoreResource> WithUsersSettings(this IResourceBuilder<BleepStoreResource> store)
+    private static IResourceBuilder<BleepStoreResource> WithInheritedSettings(this IResourceBuilder<BleepStoreResource> store)
     {
         var builder = store.ApplicationBuilder;
         store.Resource.Region = builder.Configuration["BLEEPSTORE:SERVER:REGION"] ?? store.Resource.Region;
         return store.WithEnvironment(context =>
         {
             context.EnvironmentVariables.Remove("BLEEPSTORE__SERVER__REGION");
-            if (Given(builder, "access-key") is null)
+            if (GetParameterValue(builder, "access-key") is null)
                 context.EnvironmentVariables.Remove("BLEEPSTORE__AUTH__ACCESS_KEY");
 
-            if (Given(builder, "secret-key") is null)
+            if (GetParameterValue(builder, "secret-key") is null)
                 context.EnvironmentVariables.Remove("BLEEPSTORE__AUTH__SECRET_KEY");
         });
     }
 
     /// <summary>Exports telemetry to the collector configured in the environment, or else to the dashboard if it is enabled.</summary>
-    private static IResourceBuilder<BleepStoreResource> WithUsersTelemetry(this IResourceBuilder<BleepStoreResource> store, HostSettings settings)
+    private static IResourceBuilder<BleepStoreResource> WithTelemetry(this IResourceBuilder<BleepStoreResource> store, HostSettings settings)
         => store.WithEnvironment(context =>
         {
             const string endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
-            var usersOwn = Environment.GetEnvironmentVariable(endpoint);
-            if (string.IsNullOrEmpty(usersOwn) && settings.DashboardPort is not null)
+            var configuredEndpoint = Environment.GetEnvironmentVariable(endpoint);
+            if (string.IsNullOrEmpty(configuredEndpoint) && settings.DashboardPort is not null)
                 return;
 
             foreach (var variable in (string[])[endpoint, "OTEL_EXPORTER_OTLP_PROTOCOL", "OTEL_EXPORTER_OTLP_HEADERS"])
                 context.EnvironmentVariables[variable] = Environment.GetEnvironmentVariable(variable) ?? "";
         });
 
-    private static string? FullPathOf(string variable)
+    private static string? GetPathFromEnvironment(string variable)
         => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } path ? Path.GetFullPath(path) : null;
 }

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using BleepStore.Benchmarks.Bars;
 using BleepStore.Benchmarks.Reports;
+using BleepStore.Benchmarks.Targets;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
@@ -23,14 +23,14 @@ internal sealed class BarsCommand : Command
     {
         var machine = Machine.Describe();
         await output.WriteLineAsync(machine.ToString());
-        await using var bed = await BarBed.StartAsync(
+        await using var servers = await BenchmarkEnvironment.StartAsync(
             arguments.Program, arguments.Directory, arguments.Peer, fill => FillAsync(arguments, fill, cancellationToken), cancellationToken);
-        var report = await BarRun.RunAsync(
+        var report = await TargetRunner.RunAsync(
             arguments.Groups,
-            new BarContext(bed, arguments.Scale, cancellationToken),
+            new ProbeFactory(servers, arguments.Scale, cancellationToken),
             arguments.PeerKind,
             new ProgressLine(output),
-            outcomes => BarTable.Write(output, arguments.Scale.Requests is null ? outcomes : []));
+            outcomes => TargetTable.Write(output, arguments.Scale.Requests is null ? outcomes : []));
         await output.WriteLineAsync();
         ResultTable.Write(output, report.Medians);
         if (arguments.Reports.Json is { } json)
@@ -40,15 +40,15 @@ internal sealed class BarsCommand : Command
 
         if (arguments.Reports.Svg is { } svg)
         {
-            await File.WriteAllTextAsync(svg, BarTable.Draw(machine.ToString(), report.Outcomes), cancellationToken);
+            await File.WriteAllTextAsync(svg, TargetTable.Draw(machine.ToString(), report.Outcomes), cancellationToken);
         }
 
         return report.Errors == 0 ? 0 : 1;
     }
 
-    private static async Task FillAsync(BarsArguments arguments, OfflineFill fill, CancellationToken cancellationToken)
+    private static async Task FillAsync(BarsArguments arguments, StoreSeeder fill, CancellationToken cancellationToken)
     {
-        foreach (var step in arguments.Groups.SelectMany(group => group.Fills).Distinct())
+        foreach (var step in arguments.Groups.SelectMany(group => group.SeedSteps).Distinct())
         {
             await step(arguments.Scale, fill, cancellationToken);
         }

@@ -1,12 +1,12 @@
 using System.CommandLine;
-using BleepStore.Benchmarks.Bars;
 using BleepStore.Benchmarks.Load;
+using BleepStore.Benchmarks.Targets;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
 /// <summary>The parsed arguments of <c>bars</c>.</summary>
 internal sealed record BarsArguments(
-    string Directory, string? Program, IReadOnlyList<BarGroup> Groups, BarScale Scale, LoadTarget? Peer, PeerKind PeerKind, ReportFiles Reports);
+    string Directory, string? Program, IReadOnlyList<TargetGroup> Groups, BenchmarkScale Scale, LoadTarget? Peer, PeerKind PeerKind, ReportFiles Reports);
 
 /// <summary>The options of <c>bars</c>.</summary>
 internal sealed class BarsOptions
@@ -22,7 +22,7 @@ internal sealed class BarsOptions
     private readonly Option<string[]> _only = new("--only")
     {
         HelpName = "NAMES",
-        Description = $"Comma-separated groups to run: {string.Join(", ", BarCatalog.Groups.Select(group => group.IsLong ? $"{group.Name} (long)" : group.Name))}",
+        Description = $"Comma-separated groups to run: {string.Join(", ", TargetCatalog.Groups.Select(group => group.IsLong ? $"{group.Name} (long)" : group.Name))}",
         CustomParser = result => result.Tokens.SelectMany(token => token.Value.Split(',')).ToArray(),
         DefaultValueFactory = _ => [],
     };
@@ -37,7 +37,7 @@ internal sealed class BarsOptions
 
     public BarsOptions() => _only.Validators.Add(result =>
     {
-        foreach (var name in result.GetValueOrDefault<string[]>()!.Where(name => BarCatalog.Groups.All(group => group.Name != name)))
+        foreach (var name in result.GetValueOrDefault<string[]>()!.Where(name => TargetCatalog.Groups.All(group => group.Name != name)))
         {
             result.AddError($"Unknown benchmark group '{name}'. See --help for the available groups.");
         }
@@ -47,11 +47,11 @@ internal sealed class BarsOptions
 
     public BarsArguments Read(ParseResult parsed)
     {
-        var scale = parsed.GetValue(_short) ? BarScale.Short : new BarScale();
+        var scale = parsed.GetValue(_short) ? BenchmarkScale.Short : new BenchmarkScale();
         return new BarsArguments(
             parsed.GetValue(_data)!.FullName,
             parsed.GetValue(_server)?.FullName,
-            BarCatalog.Select(parsed.GetValue(_only)!),
+            TargetCatalog.Select(parsed.GetValue(_only)!),
             scale with
             {
                 Rounds = parsed.GetValue(_rounds) ?? scale.Rounds,

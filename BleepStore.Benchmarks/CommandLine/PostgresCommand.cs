@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using BleepStore.Benchmarks.Spikes;
+using BleepStore.Benchmarks.Baselines;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
@@ -21,7 +21,7 @@ internal sealed class PostgresCommand : Command
         SetAction(async (parsed, cancellationToken) =>
         {
             var duration = TimeSpan.FromSeconds(parsed.GetValue(seconds));
-            var latency = await PostgresSpike.RunAsync(
+            var latency = await PostgresBaseline.RunAsync(
                 parsed.GetValue(connection)!, parsed.GetValue(writers), TimeSpan.FromSeconds(parsed.GetValue(warmup)), duration, cancellationToken);
             await parsed.InvocationConfiguration.Output.WriteLineAsync(string.Create(
                 CultureInfo.InvariantCulture,

@@ -9,7 +9,7 @@ namespace BleepStore.Benchmarks.Load;
 internal sealed class ConnectionLoop(S3Endpoint endpoint, IRequestSource source, LoadPhase phase, ArrivalSchedule? schedule)
 {
     // Stop early if the server keeps failing.
-    private const int MostErrors = 20;
+    private const int MaxErrors = 20;
 
     private long _operations;
 
@@ -27,7 +27,7 @@ internal sealed class ConnectionLoop(S3Endpoint endpoint, IRequestSource source,
     public void Run()
     {
         using var connection = new HttpConnection(endpoint.Url);
-        while (!phase.IsOver && Errors < MostErrors)
+        while (!phase.IsOver && Errors < MaxErrors)
         {
             var started = schedule is null ? Stopwatch.GetTimestamp() : schedule.Take();
             if (started is not { } due || source.Next() is not { } request)
@@ -48,15 +48,15 @@ internal sealed class ConnectionLoop(S3Endpoint endpoint, IRequestSource source,
     {
         try
         {
-            var answer = connection.Send(request);
-            if (Fault(connection, request, answer) is { } fault)
+            var response = connection.Send(request);
+            if (Fault(connection, request, response) is { } fault)
             {
                 Fail(fault);
             }
             else if (schedule is null ? phase.IsRecording : started >= schedule.CountFrom)
             {
                 Latency.Add(Stopwatch.GetElapsedTime(started));
-                Bytes += request.PayloadBytes + answer.BodyBytes;
+                Bytes += request.PayloadBytes + response.BodyBytes;
                 Volatile.Write(ref _operations, _operations + 1);
             }
         }
@@ -66,20 +66,20 @@ internal sealed class ConnectionLoop(S3Endpoint endpoint, IRequestSource source,
         }
     }
 
-    private static string? Fault(HttpConnection connection, PreparedRequest request, HttpAnswer answer)
+    private static string? Fault(HttpConnection connection, PreparedRequest request, ResponseSummary response)
     {
-        if (!answer.IsSuccess)
+        if (!response.IsSuccess)
         {
-            return $"{answer.Status} {connection.LastBody}".Trim();
+            return $"{response.Status} {connection.LastBody}".Trim();
         }
 
-        if (request.MayHideError && connection.LastBody.Contains("<Error>", StringComparison.Ordinal))
+        if (request.CheckBodyForError && connection.LastBody.Contains("<Error>", StringComparison.Ordinal))
         {
-            return $"{answer.Status} with {connection.LastBody}";
+            return $"{response.Status} with {connection.LastBody}";
         }
 
-        return request.AnswerBytes is { } expected && answer.BodyBytes != expected
-            ? $"{answer.Status} with {answer.BodyBytes} bytes instead of {expected}"
+        return request.ExpectedResponseBytes is { } expected && response.BodyBytes != expected
+            ? $"{response.Status} with {response.BodyBytes} bytes instead of {expected}"
             : null;
     }
 

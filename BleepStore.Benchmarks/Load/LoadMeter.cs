@@ -12,7 +12,7 @@ internal sealed class LoadMeter
     public LoadMeter(int[] processIds)
     {
         _processIds = processIds;
-        ProcessUsage.ForgetPeak(processIds);
+        ProcessUsage.ResetPeak(processIds);
         ResidentBeforeBytes = Known(ProcessUsage.Resident);
         _server = ProcessUsage.Cpu(processIds);
         _generator = Environment.CpuUsage.TotalTime;

@@ -37,7 +37,7 @@ internal sealed record LoadResult
     public required string? FirstError { get; init; }
 
     /// <summary>Creates a result from timings only.</summary>
-    public static LoadResult OfTimes(LatencyHistogram latency, TimeSpan elapsed) => new()
+    public static LoadResult FromTimings(LatencyHistogram latency, TimeSpan elapsed) => new()
     {
         Operations = latency.Count,
         Seconds = elapsed.TotalSeconds,

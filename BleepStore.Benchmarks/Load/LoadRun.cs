@@ -22,7 +22,7 @@ internal static class LoadRun
         S3Endpoint endpoint, int[] processIds, Workload workload, LoadSettings settings, Action<double> progress, CancellationToken cancellationToken)
     {
         // Skip the warmup for finite workloads, because it would consume requests meant for measurement.
-        var warmup = workload.IsUsedUp || settings.Requests is not null ? TimeSpan.Zero : settings.Warmup;
+        var warmup = workload.IsFinite || settings.Requests is not null ? TimeSpan.Zero : settings.Warmup;
         var sources = Limit(workload.Open(settings.Connections), settings.Requests);
         var phase = new LoadPhase();
         var meter = new LoadMeter(processIds);
@@ -50,7 +50,7 @@ internal static class LoadRun
             phase.End();
             var cost = meter.Read();
             await threads;
-            return Summarise(loops, late, meter, cost);
+            return Summarize(loops, late, meter, cost);
         }
         finally
         {
@@ -92,7 +92,7 @@ internal static class LoadRun
         }
     }
 
-    private static LoadResult Summarise(
+    private static LoadResult Summarize(
         ConnectionLoop[] loops, ArrivalSchedule? late, LoadMeter meter, (TimeSpan Elapsed, TimeSpan? Server, TimeSpan Generator) cost)
     {
         var latency = new LatencyHistogram();

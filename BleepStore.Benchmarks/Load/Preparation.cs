@@ -35,17 +35,17 @@ internal sealed class Preparation(S3Endpoint endpoint, int connections)
     /// <summary>Sends a request and parses the response with <paramref name="read"/>.</summary>
     public T Send<T>(PreparedRequest request, Func<HttpConnection, T> read)
     {
-        using var connection = new HttpConnection(endpoint.Url) { KeepsBodies = true };
+        using var connection = new HttpConnection(endpoint.Url) { CaptureResponses = true };
         Require(connection, request);
         return read(connection);
     }
 
     private static void Require(HttpConnection connection, PreparedRequest request)
     {
-        var answer = connection.Send(request);
-        if (!answer.IsSuccess)
+        var response = connection.Send(request);
+        if (!response.IsSuccess)
         {
-            throw new LoadException($"Workload setup failed: {answer.Status} {connection.LastBody}");
+            throw new LoadException($"Workload setup failed: {response.Status} {connection.LastBody}");
         }
     }
 }

@@ -15,11 +15,11 @@ internal static class ProcessUsage
     /// <summary>Returns the current resident memory in bytes.</summary>
     public static long Resident(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmRSS:"));
 
-    /// <summary>Returns the peak resident memory since process start or the last call to <see cref="ForgetPeak"/>.</summary>
+    /// <summary>Returns the peak resident memory since process start or the last call to <see cref="ResetPeak"/>.</summary>
     public static long Peak(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmHWM:"));
 
     /// <summary>Resets the peak to the current resident memory. Has no effect on another user's processes.</summary>
-    public static void ForgetPeak(IEnumerable<int> processIds)
+    public static void ResetPeak(IEnumerable<int> processIds)
     {
         foreach (var id in processIds)
         {

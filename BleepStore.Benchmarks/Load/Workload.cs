@@ -6,7 +6,7 @@ namespace BleepStore.Benchmarks.Load;
 internal abstract class Workload
 {
     /// <summary>Whether each request can be sent only once. Such workloads skip the warmup.</summary>
-    public virtual bool IsUsedUp => false;
+    public virtual bool IsFinite => false;
 
     /// <summary>Creates the data for the next run. Not called for baseline servers.</summary>
     public virtual void Prepare(Preparation preparation)

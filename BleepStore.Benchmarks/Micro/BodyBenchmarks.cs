@@ -12,7 +12,7 @@ public class BodyBenchmarks
     private const int BodyBytes = 1 << 20;
 
     private readonly Dictionary<UploadForm, IncomingRequest> _requests = Enum.GetValues<UploadForm>().ToDictionary(
-        form => form, form => MicroRequest.ToIncoming(MicroRequest.Requests.Put("some/key", new Payload(BodyBytes), new UploadProof(form, Checksum: null))));
+        form => form, form => MicroRequest.ToIncoming(MicroRequest.Requests.Put("some/key", new Payload(BodyBytes), new UploadSigning(form, Checksum: null))));
 
     private readonly byte[] _buffer = new byte[64 << 10];
 

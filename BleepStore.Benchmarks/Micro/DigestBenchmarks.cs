@@ -15,11 +15,11 @@ public class DigestBenchmarks
     public byte[] Md5() => MD5.HashData(_data);
 
     [Benchmark]
-    public byte[] Md5Alone() => Md5Digest.Compute(_data);
+    public byte[] Md5Single() => Md5Digest.Compute(_data);
 
     /// <summary>Measures the time per body when 16 bodies are hashed concurrently.</summary>
     [Benchmark(OperationsPerInvoke = Bodies)]
-    public async Task Md5BesideOthersAsync()
+    public async Task Md5ConcurrentAsync()
     {
         var digests = Enumerable.Range(0, Bodies).Select(_ => new Md5Digest()).ToArray();
         await Task.WhenAll(digests.Select(async digest => await digest.AppendAsync(_data)));

@@ -11,7 +11,7 @@ public class SignatureBenchmarks
 {
     private readonly IncomingRequest _presigned = MicroRequest.ToIncoming(MicroRequest.Requests.Get("some/key", 1));
     private readonly IncomingRequest _header = MicroRequest.ToIncoming(
-        MicroRequest.Requests.Put("some/key", Payload.Empty, new UploadProof(UploadForm.Sha256, Checksum: null)));
+        MicroRequest.Requests.Put("some/key", Payload.Empty, new UploadSigning(UploadForm.Sha256, Checksum: null)));
 
     [Benchmark(Baseline = true)]
     public async Task<object> Presigned() => await VerifyAsync(_presigned);

@@ -8,8 +8,8 @@ namespace BleepStore.Benchmarks.Reports;
 /// <param name="Label">The text to the left of the bar.</param>
 /// <param name="Fraction">The bar's length as a fraction of the full width.</param>
 /// <param name="Value">The text to the right of the bar.</param>
-/// <param name="Colour">An SVG color.</param>
-internal sealed record ChartBar(string Label, double Fraction, string Value, string Colour);
+/// <param name="Color">An SVG color.</param>
+internal sealed record ChartBar(string Label, double Fraction, string Value, string Color);
 
 /// <summary>Draws horizontal bars in groups, as an SVG document.</summary>
 internal static class BarChart
@@ -39,7 +39,7 @@ internal static class BarChart
             {
                 var width = Math.Clamp(bar.Fraction, 0, 1) * BarWidth;
                 Add(svg, $"""<text x="{LabelWidth - 8}" y="{y + 15}" text-anchor="end">{Text(bar.Label)}</text>""");
-                Add(svg, $"""<rect x="{LabelWidth}" y="{y + 3}" width="{width:0.#}" height="{RowHeight - 6}" fill="{bar.Colour}"/>""");
+                Add(svg, $"""<rect x="{LabelWidth}" y="{y + 3}" width="{width:0.#}" height="{RowHeight - 6}" fill="{bar.Color}"/>""");
                 Add(svg, $"""<text x="{LabelWidth + width + 6:0.#}" y="{y + 15}">{Text(bar.Value)}</text>""");
                 y += RowHeight;
             }

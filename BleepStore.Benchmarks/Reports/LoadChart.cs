@@ -6,7 +6,7 @@ namespace BleepStore.Benchmarks.Reports;
 /// <summary>Charts the results of several servers, with a separate scale for each metric.</summary>
 internal static class LoadChart
 {
-    private static readonly string[] Colours = ["#3b6fb6", "#d9822b", "#4c9a5f", "#8a5fb0"];
+    private static readonly string[] Colors = ["#3b6fb6", "#d9822b", "#4c9a5f", "#8a5fb0"];
 
     private static readonly (string Title, Func<LoadResult, double?> Figure)[] Figures =
     [
@@ -29,7 +29,7 @@ internal static class LoadChart
     private static IReadOnlyList<ChartBar> Bars(Func<LoadResult, double?> figure, IReadOnlyList<(string Name, LoadResult Result)> results)
     {
         var most = results.Max(entry => figure(entry.Result)) is > 0 and var largest ? largest : 1;
-        return [.. results.Select((entry, index) => (entry.Name, Value: figure(entry.Result), Colour: Colours[index % Colours.Length]))
+        return [.. results.Select((entry, index) => (entry.Name, Value: figure(entry.Result), Colour: Colors[index % Colors.Length]))
             .Where(bar => bar.Value is not null)
             .Select(bar => new ChartBar(bar.Name, bar.Value!.Value / most, bar.Value.Value.ToString("#,0.#", CultureInfo.InvariantCulture), bar.Colour))];
     }

@@ -14,7 +14,7 @@ internal sealed class HttpConnection : IDisposable
     private const int BufferBytes = 256 << 10;
     private const int KeptErrorBytes = 400;
 
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Uri _url;
     private readonly byte[] _buffer = new byte[BufferBytes];
@@ -29,23 +29,23 @@ internal sealed class HttpConnection : IDisposable
         _url = url;
     }
 
-    /// <summary>The last response's status line and headers. Captured only when <see cref="KeepsBodies"/> is set, for workload setup.</summary>
+    /// <summary>The last response's status line and headers. Captured only when <see cref="CaptureResponses"/> is set, for workload setup.</summary>
     public string LastHead { get; private set; } = "";
 
-    /// <summary>The last response body if <see cref="KeepsBodies"/> is set. Otherwise, only the start of a possible error response is captured.</summary>
+    /// <summary>The last response body if <see cref="CaptureResponses"/> is set. Otherwise, only the start of a possible error response is captured.</summary>
     public string LastBody => Encoding.UTF8.GetString(_kept.GetBuffer(), 0, (int)_kept.Length);
 
     /// <summary>Whether to also capture the headers and bodies of successful responses.</summary>
-    public bool KeepsBodies { get; init; }
+    public bool CaptureResponses { get; init; }
 
     /// <summary>Connects if necessary, sends the request and reads the full response. Closes the connection on any exception.</summary>
-    public HttpAnswer Send(PreparedRequest request)
+    public ResponseSummary Send(PreparedRequest request)
     {
         try
         {
             Connect();
             Write(request);
-            return Read(request.IsHead, KeepsBodies || request.MayHideError);
+            return Read(request.IsHead, CaptureResponses || request.CheckBodyForError);
         }
         catch
         {
@@ -70,8 +70,8 @@ internal sealed class HttpConnection : IDisposable
         _socket = new Socket(SocketType.Stream, ProtocolType.Tcp)
         {
             NoDelay = true,
-            ReceiveTimeout = (int)AnswerTimeout.TotalMilliseconds,
-            SendTimeout = (int)AnswerTimeout.TotalMilliseconds,
+            ReceiveTimeout = (int)ResponseTimeout.TotalMilliseconds,
+            SendTimeout = (int)ResponseTimeout.TotalMilliseconds,
         };
         _socket.Connect(_url.Host, _url.Port);
         if (_url.Scheme == Uri.UriSchemeHttps)
@@ -113,7 +113,7 @@ internal sealed class HttpConnection : IDisposable
         }
     }
 
-    private HttpAnswer Read(bool isHead, bool keep)
+    private ResponseSummary Read(bool isHead, bool keep)
     {
         int headEnd;
         int status;
@@ -129,10 +129,10 @@ internal sealed class HttpConnection : IDisposable
             _start = headEnd;
         }
 
-        var head = AnswerHead.Parse(_buffer.AsSpan(_start, headEnd - _start));
+        var head = ResponseFraming.Parse(_buffer.AsSpan(_start, headEnd - _start));
         keep |= status >= 300;
         _kept.SetLength(0);
-        if (KeepsBodies)
+        if (CaptureResponses)
         {
             LastHead = Encoding.ASCII.GetString(_buffer, _start, headEnd - _start);
         }
@@ -144,7 +144,7 @@ internal sealed class HttpConnection : IDisposable
             Close();
         }
 
-        return new HttpAnswer(status, length);
+        return new ResponseSummary(status, length);
     }
 
     private int ReadHead()
@@ -239,7 +239,7 @@ internal sealed class HttpConnection : IDisposable
     {
         if (keep)
         {
-            _kept.Write(_buffer, _start, KeepsBodies ? count : (int)Math.Min(count, KeptErrorBytes - _kept.Length));
+            _kept.Write(_buffer, _start, CaptureResponses ? count : (int)Math.Min(count, KeptErrorBytes - _kept.Length));
         }
     }
 

@@ -35,10 +35,10 @@ internal sealed class PreparedRequest
     public bool IsHead { get; }
 
     /// <summary>The expected response body length, or null to accept any length.</summary>
-    public long? AnswerBytes { get; init; }
+    public long? ExpectedResponseBytes { get; init; }
 
     /// <summary>Whether the body must be checked for an error even if the status indicates success.</summary>
-    public bool MayHideError { get; init; }
+    public bool CheckBodyForError { get; init; }
 }
 
 /// <summary>Buffers sent in a single socket call.</summary>

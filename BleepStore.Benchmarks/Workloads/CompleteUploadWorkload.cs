@@ -8,7 +8,7 @@ internal sealed class CompleteUploadWorkload(RequestFactory requests, int upload
     private readonly Payload _payload = new(partBytes);
     private readonly List<(OpenUpload Upload, string[] ETags)> _sent = [];
 
-    public override bool IsUsedUp => true;
+    public override bool IsFinite => true;
 
     public override void Prepare(Preparation preparation)
     {

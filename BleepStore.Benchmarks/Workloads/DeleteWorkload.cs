@@ -8,14 +8,14 @@ internal sealed class DeleteWorkload(RequestFactory requests, bool isBatch, long
 {
     public const int BatchKeys = 1000;
 
-    public override bool IsUsedUp => true;
+    public override bool IsFinite => true;
 
     private IEnumerable<string> Keys => Enumerable.Range(0, keys).Select(number => string.Create(CultureInfo.InvariantCulture, $"delete/{number:d8}"));
 
     public override void Prepare(Preparation preparation)
     {
         var payload = new Payload(sizeBytes);
-        preparation.SendAll(Keys.Select(key => requests.Put(key, payload, UploadProof.Presigned)));
+        preparation.SendAll(Keys.Select(key => requests.Put(key, payload, UploadSigning.Presigned)));
     }
 
     public override IReadOnlyList<IRequestSource> Open(int connections)

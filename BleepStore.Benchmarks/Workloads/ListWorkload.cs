@@ -20,7 +20,7 @@ internal sealed partial class ListWorkload(RequestFactory requests, int keys, Li
     public const int Prefixes = 100;
 
     private bool _isPrepared = isFilled;
-    private long? _answerBytes;
+    private long? _responseBytes;
 
     // The index of the first key on the page.
     private int First => position switch
@@ -34,7 +34,7 @@ internal sealed partial class ListWorkload(RequestFactory requests, int keys, Li
     {
         if (!_isPrepared)
         {
-            preparation.SendAll(KeysOf(keys, hasDelimiter).Select(key => requests.Put(key, Payload.Empty, UploadProof.Presigned)));
+            preparation.SendAll(KeysOf(keys, hasDelimiter).Select(key => requests.Put(key, Payload.Empty, UploadSigning.Presigned)));
         }
 
         // Validate one page now. During the run, responses are checked only against its length.
@@ -46,10 +46,10 @@ internal sealed partial class ListWorkload(RequestFactory requests, int keys, Li
         }
 
         _isPrepared = true;
-        _answerBytes = Encoding.UTF8.GetByteCount(page);
+        _responseBytes = Encoding.UTF8.GetByteCount(page);
     }
 
-    public override IReadOnlyList<IRequestSource> Open(int connections) => Ring([requests.List(Parameters(), _answerBytes)], connections);
+    public override IReadOnlyList<IRequestSource> Open(int connections) => Ring([requests.List(Parameters(), _responseBytes)], connections);
 
     /// <summary>Generates the workload's keys in sorted order.</summary>
     public static IEnumerable<string> KeysOf(int count, bool hasDelimiter)

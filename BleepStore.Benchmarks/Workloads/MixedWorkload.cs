@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Load;
 namespace BleepStore.Benchmarks.Workloads;
 
 /// <summary>A deterministic mix of 45% GET, 30% HEAD, 15% PUT and 10% DELETE. Deletes use the same keys as the PUTs.</summary>
-internal sealed class MixedWorkload(RequestFactory requests, long sizeBytes, int keys, UploadProof proof) : Workload
+internal sealed class MixedWorkload(RequestFactory requests, long sizeBytes, int keys, UploadSigning proof) : Workload
 {
     private static readonly byte[] Order = CreateOrder();
 

@@ -4,15 +4,15 @@ using BleepStore.Benchmarks.Load;
 namespace BleepStore.Benchmarks.Workloads;
 
 /// <summary>Uploads fixed-size objects. Each run uses new keys and either cycles through them or writes each key once.</summary>
-internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int keys, UploadProof proof, bool isOnce = false) : Workload
+internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int keys, UploadSigning proof, bool isOnce = false) : Workload
 {
     /// <summary>Runs that write more than this delete their objects afterward to avoid filling the disk.</summary>
-    private const long LeftBytes = 64 << 20;
+    private const long CleanupThresholdBytes = 64 << 20;
 
     private readonly Payload _payload = new(sizeBytes);
     private int _run;
 
-    public override bool IsUsedUp => isOnce;
+    public override bool IsFinite => isOnce;
 
     public override IReadOnlyList<IRequestSource> Open(int connections)
     {
@@ -23,7 +23,7 @@ internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int k
 
     public override void CleanUp(Preparation preparation)
     {
-        if (sizeBytes * keys > LeftBytes)
+        if (sizeBytes * keys > CleanupThresholdBytes)
         {
             preparation.SendAll(Enumerable.Range(0, keys).Select(KeyOf).Chunk(DeleteWorkload.BatchKeys).Select(requests.DeleteObjects));
         }

@@ -17,7 +17,7 @@ internal sealed class RangeWorkload(RequestFactory requests, long sizeBytes) : W
     {
         if (!_isPrepared)
         {
-            preparation.SendAll([requests.Put(Key, new Payload(sizeBytes), UploadProof.Presigned)]);
+            preparation.SendAll([requests.Put(Key, new Payload(sizeBytes), UploadSigning.Presigned)]);
             _isPrepared = true;
         }
     }

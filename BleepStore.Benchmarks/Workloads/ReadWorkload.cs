@@ -13,7 +13,7 @@ internal sealed class ReadWorkload(RequestFactory requests, bool isHead, long si
         if (!_isPrepared)
         {
             var payload = new Payload(sizeBytes);
-            preparation.SendAll(Enumerable.Range(0, keys).Select(number => requests.Put(KeyOf(number), payload, UploadProof.Presigned)));
+            preparation.SendAll(Enumerable.Range(0, keys).Select(number => requests.Put(KeyOf(number), payload, UploadSigning.Presigned)));
             _isPrepared = true;
         }
     }

@@ -35,7 +35,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
     public PreparedRequest CreateBucket() => Presigned("PUT", BucketPath, [], Payload.Empty);
 
     public PreparedRequest Get(string key, long lengthBytes)
-        => Presigned("GET", endpoint.PathOf(key), [], null, answerBytes: lengthBytes);
+        => Presigned("GET", endpoint.PathOf(key), [], null, responseBytes: lengthBytes);
 
     public PreparedRequest GetRange(string key, long offset, int lengthBytes)
     {
@@ -47,10 +47,10 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 
     public PreparedRequest Delete(string key) => Presigned("DELETE", endpoint.PathOf(key), [], null);
 
-    public PreparedRequest List(IEnumerable<(string Name, string Value)> parameters, long? answerBytes = null)
-        => Presigned("GET", BucketPath, [("list-type", "2"), .. parameters], null, answerBytes: answerBytes);
+    public PreparedRequest List(IEnumerable<(string Name, string Value)> parameters, long? responseBytes = null)
+        => Presigned("GET", BucketPath, [("list-type", "2"), .. parameters], null, responseBytes: responseBytes);
 
-    public PreparedRequest Put(string key, Payload payload, UploadProof proof) => Upload(endpoint.PathOf(key), [], payload, proof);
+    public PreparedRequest Put(string key, Payload payload, UploadSigning proof) => Upload(endpoint.PathOf(key), [], payload, proof);
 
     /// <summary>Builds a DeleteObjects request in quiet mode, which reports only errors.</summary>
     public PreparedRequest DeleteObjects(IEnumerable<string> keys)
@@ -66,7 +66,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
             endpoint.PathOf(key),
             [("partNumber", partNumber.ToString(CultureInfo.InvariantCulture)), ("uploadId", uploadId)],
             payload,
-            UploadProof.Presigned);
+            UploadSigning.Presigned);
 
     /// <summary>Builds a CompleteMultipartUpload request with parts numbered from 1.</summary>
     public PreparedRequest CompleteUpload(string key, string uploadId, IReadOnlyList<string> eTags)
@@ -79,7 +79,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 
     public PreparedRequest AbortUpload(string key, string uploadId) => Presigned("DELETE", endpoint.PathOf(key), [("uploadId", uploadId)], null);
 
-    private PreparedRequest Upload(string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadProof proof) => proof.Form switch
+    private PreparedRequest Upload(string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadSigning proof) => proof.Form switch
     {
         UploadForm.Presigned => Presigned("PUT", path, parameters, payload),
         UploadForm.Unsigned => Signed(path, parameters, payload, RequestSigner.UnsignedPayload, ChecksumHeader(payload, proof.Checksum)),
@@ -94,13 +94,13 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
         IEnumerable<(string Name, string Value)> parameters,
         Payload? payload,
         string headers = "",
-        long? answerBytes = null)
+        long? responseBytes = null)
     {
         var length = payload is null ? "" : string.Create(CultureInfo.InvariantCulture, $"Content-Length: {payload.LengthBytes}\r\n");
         var head = $"{method} {Signer.Presign(method, path, parameters)} HTTP/1.1\r\nHost: {endpoint.Host}\r\n{headers}{length}";
         return new PreparedRequest(head, payload?.Pieces ?? [], payload?.LengthBytes ?? 0)
         {
-            AnswerBytes = answerBytes,
+            ExpectedResponseBytes = responseBytes,
         };
     }
 
@@ -124,7 +124,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
             payload,
             payload.Sha256,
             [("content-md5", Convert.ToBase64String(MD5.HashData(bytes)))],
-            mayHideError: true);
+            checkBodyForError: true);
     }
 
     private PreparedRequest SignedHead(
@@ -134,14 +134,14 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
         Payload payload,
         string payloadHash,
         IEnumerable<(string Name, string Value)> headers,
-        bool mayHideError = false)
+        bool checkBodyForError = false)
     {
         var (lines, _) = Signer.SignHeaders(method, path, query, payloadHash, headers);
         var target = query.Length == 0 ? path : $"{path}?{query}";
         var head = string.Create(CultureInfo.InvariantCulture, $"{method} {target} HTTP/1.1\r\n{lines}content-length: {payload.LengthBytes}\r\n");
         return new PreparedRequest(head, payload.Pieces, payload.LengthBytes)
         {
-            MayHideError = mayHideError,
+            CheckBodyForError = checkBodyForError,
         };
     }
 

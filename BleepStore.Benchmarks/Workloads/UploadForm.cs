@@ -22,9 +22,9 @@ internal enum UploadForm
 }
 
 /// <summary>A signing mode and an optional header or trailer checksum.</summary>
-internal sealed record UploadProof(UploadForm Form, Crc? Checksum)
+internal sealed record UploadSigning(UploadForm Form, Crc? Checksum)
 {
-    public static UploadProof Presigned { get; } = new(UploadForm.Presigned, Checksum: null);
+    public static UploadSigning Presigned { get; } = new(UploadForm.Presigned, Checksum: null);
 
     /// <summary>Parses a <c>--form</c> value. Returns null if it is unknown.</summary>
     public static UploadForm? FindForm(string name) => name switch

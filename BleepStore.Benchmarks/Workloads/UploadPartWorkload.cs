@@ -8,7 +8,7 @@ internal sealed class UploadPartWorkload(RequestFactory requests, int uploads, i
     private readonly Payload _payload = new(partBytes);
     private OpenUpload[] _open = [];
 
-    public override bool IsUsedUp => true;
+    public override bool IsFinite => true;
 
     public override void Prepare(Preparation preparation) => _open = MultipartUploads.Open(requests, preparation, uploads);
 

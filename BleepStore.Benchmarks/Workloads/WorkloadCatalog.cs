@@ -10,7 +10,7 @@ internal sealed record WorkloadSettings
     /// <summary>The number of objects, or the number of uploads for multipart workloads.</summary>
     public int? Keys { get; init; }
 
-    public UploadProof Proof { get; init; } = UploadProof.Presigned;
+    public UploadSigning Proof { get; init; } = UploadSigning.Presigned;
 
     public ListPosition Position { get; init; }
 
@@ -27,7 +27,7 @@ internal sealed record WorkloadSettings
 /// <summary>The available workloads.</summary>
 internal static class WorkloadCatalog
 {
-    private const long MostPreparedBytes = 1L << 30;
+    private const long MaxPreparedBytes = 1L << 30;
 
     /// <summary>Maps workload names to help text.</summary>
     public static IReadOnlyDictionary<string, string> Names { get; } = new Dictionary<string, string>
@@ -47,7 +47,7 @@ internal static class WorkloadCatalog
     public static Workload Create(string name, RequestFactory requests, WorkloadSettings settings)
     {
         var size = settings.SizeBytes ?? 1 << 10;
-        var keys = settings.Keys ?? (int)Math.Clamp(MostPreparedBytes / Math.Max(1, size), 16, 20_000);
+        var keys = settings.Keys ?? (int)Math.Clamp(MaxPreparedBytes / Math.Max(1, size), 16, 20_000);
         return name switch
         {
             "get" => new ReadWorkload(requests, isHead: false, size, keys),

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Cluster.Blobs;
 
 /// <summary>Handles requests from peers to read, store, delete, list and repair blobs.</summary>
-internal sealed class BlobEndpoints(LocalObjectStorage local, ArrivingBlobs arriving, BlobRepair repair)
+internal sealed class BlobEndpoints(LocalObjectStorage local, BlobReceiver arriving, BlobRepair repair)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -22,7 +22,7 @@ internal sealed class BlobEndpoints(LocalObjectStorage local, ArrivingBlobs arri
                     repair.Leaving = leaving;
                 }
 
-                var pass = HttpMethods.IsPost(context.Request.Method) ? repair.Ask() : repair.PassesDone;
+                var pass = HttpMethods.IsPost(context.Request.Method) ? repair.RequestPass() : repair.CompletedPass;
                 context.Response.Headers[PeerProtocol.PassHeader] = pass.ToString(CultureInfo.InvariantCulture);
             }
             else if (path == PeerProtocol.Blobs)

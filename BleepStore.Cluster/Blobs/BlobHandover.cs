@@ -20,24 +20,24 @@ internal sealed class BlobHandover(BlobRepair repair)
                 var passes = ImmutableDictionary.CreateBuilder<PeerClient, long>();
                 foreach (var peer in staying)
                 {
-                    passes[peer] = await peer.AskToRepairAsync(leaving.Id, cancellationToken);
+                    passes[peer] = await peer.RequestRepairAsync(leaving.Id, cancellationToken);
                 }
 
                 known = (leaving, passes.ToImmutable());
                 _leaving = known;
                 repair.Leaving = leaving.Id;
-                _ownPass = repair.Ask();
+                _ownPass = repair.RequestPass();
             }
 
             var incomplete = ImmutableArray.CreateBuilder<string>();
-            if (repair.PassesDone < _ownPass)
+            if (repair.CompletedPass < _ownPass)
             {
                 incomplete.Add("this machine");
             }
 
             foreach (var peer in staying)
             {
-                if (!known.Passes.TryGetValue(peer, out var pass) || await peer.FindPassesDoneAsync(cancellationToken) < pass)
+                if (!known.Passes.TryGetValue(peer, out var pass) || await peer.GetCompletedPassAsync(cancellationToken) < pass)
                 {
                     incomplete.Add(peer.Peer.Id);
                 }

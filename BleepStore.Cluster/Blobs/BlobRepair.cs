@@ -11,10 +11,10 @@ namespace BleepStore.Cluster.Blobs;
 
 /// <summary>Fetches missing replicas from peers and deletes surplus ones. Repair passes are numbered so that callers can wait for one to complete.</summary>
 #pragma warning disable CA1001 // The semaphore allocates no wait handle, and disposing it would leave waiters blocked forever.
-internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, ArrivingBlobs arriving, Func<ImmutableArray<PeerClient>> findPeers, Action<string> say)
+internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, BlobReceiver arriving, Func<ImmutableArray<PeerClient>> findPeers, Action<string> logMessage)
 #pragma warning restore CA1001
 {
-    private const int PullsAtOnce = 8;
+    private const int MaxConcurrentPulls = 8;
 
     // What a pass costs grows with the store: while a machine is away it goes on without end.
     private const int ShareOfTime = 10;
@@ -27,7 +27,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
     private long _done;
 
     /// <summary>The last pass after which nothing was missing that was there when it was asked for.</summary>
-    public long PassesDone => Interlocked.Read(ref _done);
+    public long CompletedPass => Interlocked.Read(ref _done);
 
     /// <summary>The number of referenced blobs that every node reported as absent in the last pass.</summary>
     public int LostBlobs { get; private set; }
@@ -36,7 +36,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
     public string Leaving { get; set; } = "";
 
     /// <summary>Wants a pass; the answer is its number.</summary>
-    public long Ask()
+    public long RequestPass()
     {
         var pass = Interlocked.Increment(ref _asked);
         if (_wanted.CurrentCount == 0)
@@ -50,7 +50,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
     /// <summary>Makes a pass now and whenever one is wanted, and repeats one that could not do all.</summary>
     public async Task RunAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
-        var said = "";
+        var lastLogged = "";
         var untilNext = Timeout.InfiniteTimeSpan;
         while (!cancellationToken.IsCancellationRequested)
         {
@@ -59,11 +59,11 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
             var (trouble, hasExtra) = ("", false);
             try
             {
-                var (pulled, missing, extra) = await LookThroughAsync(metadata, cancellationToken);
+                var (pulled, missing, extra) = await RunPassAsync(metadata, cancellationToken);
                 hasExtra = extra > 0;
                 if (pulled > 0)
                 {
-                    say($"Repair fetched {pulled} missing blobs from other nodes");
+                    logMessage($"Repair fetched {pulled} missing blobs from other nodes");
                 }
 
                 if (missing > 0)
@@ -80,12 +80,12 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
                 trouble = e.Message;
             }
 
-            if (trouble.Length > 0 && trouble != said)
+            if (trouble.Length > 0 && trouble != lastLogged)
             {
-                say($"Blob repair is incomplete and will be retried: {trouble}");
+                logMessage($"Blob repair is incomplete and will be retried: {trouble}");
             }
 
-            said = trouble;
+            lastLogged = trouble;
             var took = Stopwatch.GetElapsedTime(began);
             untilNext = trouble.Length > 0 ? Pause + (took * ShareOfTime) : hasExtra || LostBlobs > 0 ? PauseWhereAllIsThere + (took * ShareOfTime) : Timeout.InfiniteTimeSpan;
             await Task.Delay(took, cancellationToken);
@@ -93,7 +93,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
     }
 
     /// <summary>Makes one pass: how many blobs came, how many are missing still, and how many lie here that could not be dropped yet.</summary>
-    private async Task<(int Pulled, int Missing, int Extra)> LookThroughAsync(IMetadataStore metadata, CancellationToken cancellationToken)
+    private async Task<(int Pulled, int Missing, int Extra)> RunPassAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
         var present = new BlobIdSet();
         await foreach (var blob in local.ListAsync(cancellationToken))
@@ -104,14 +104,14 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
         var (pulled, missing, extra, lost) = (0, 0, 0, 0);
         var garbage = new GarbageIndex(metadata);
         UInt128? after = null;
-        ImmutableArray<ClusterPeer> machines = [self, .. findPeers().Select(peer => peer.Peer).Where(peer => peer.Id != Leaving)];
+        ImmutableArray<ClusterPeer> nodes = [self, .. findPeers().Select(peer => peer.Peer).Where(peer => peer.Id != Leaving)];
         while (await metadata.ListBlobOwnersAsync(after, limit: 1000, cancellationToken) is { IsEmpty: false } owners)
         {
             var absent = new ConcurrentBag<BlobOwner>();
             var notPulled = new ConcurrentBag<BlobOwner>();
             await Parallel.ForEachAsync(
-                owners.Where(owner => owner.Backend == local.Name && present.Contains(new BlobId(owner.BlobId)) != BlobPlaces.IsKeptBy(new BlobId(owner.BlobId), self.Id, machines)),
-                new ParallelOptions { MaxDegreeOfParallelism = PullsAtOnce, CancellationToken = cancellationToken },
+                owners.Where(owner => owner.Backend == local.Name && present.Contains(new BlobId(owner.BlobId)) != BlobPlacement.IsAssignedTo(new BlobId(owner.BlobId), self.Id, nodes)),
+                new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentPulls, CancellationToken = cancellationToken },
                 async (owner, token) =>
                 {
                     var id = new BlobId(owner.BlobId);
@@ -135,13 +135,13 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
             foreach (var owner in absent)
             {
                 // A machine that is away keeps the rows of what was deleted since, and nobody misses its bytes.
-                missing += await garbage.HoldsAsync(owner, cancellationToken) ? 0 : 1;
+                missing += await garbage.ContainsAsync(owner, cancellationToken) ? 0 : 1;
             }
 
             foreach (var owner in notPulled)
             {
                 var isLost = await local.FindLengthAsync(new BlobId(owner.BlobId), cancellationToken) is null
-                    && !await garbage.HoldsAsync(owner, cancellationToken)
+                    && !await garbage.ContainsAsync(owner, cancellationToken)
                     && await metadata.FindBlobOwnerAsync(owner.BlobId, cancellationToken) is not null;
                 lost += isLost ? 1 : 0;
             }
@@ -165,7 +165,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
         try
         {
             // This machine is none of them: without it, they are the same.
-            var places = BlobPlaces.Rank(id, findPeers(), static peer => peer.Peer)[..BlobPlaces.Copies];
+            var places = BlobPlacement.Rank(id, findPeers(), static peer => peer.Peer)[..BlobPlacement.ReplicaCount];
             var lengths = await Task.WhenAll(places.Select(peer => peer.FindLengthAsync(id, cancellationToken)));
             if (!lengths.All(length => length is not null))
             {
@@ -192,12 +192,12 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Arr
 
         // Where all answer and none has it, it was deleted in the meantime.
         bool? isNew = false;
-        foreach (var peer in BlobPlaces.Rank(id, findPeers(), static peer => peer.Peer))
+        foreach (var peer in BlobPlacement.Rank(id, findPeers(), static peer => peer.Peer))
         {
             try
             {
                 if (await peer.FindLengthAsync(id, cancellationToken) is { } length
-                    && await peer.OpenAsync(new StoredBlob(id, local.Name, "", length, StoredLength: 0), 0, length, isLastHope: false, cancellationToken) is { } content)
+                    && await peer.OpenAsync(new StoredBlob(id, local.Name, "", length, StoredLength: 0), 0, length, ignoreCooldown: false, cancellationToken) is { } content)
                 {
                     await using (content)
                     {

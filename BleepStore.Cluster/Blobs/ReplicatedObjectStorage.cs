@@ -11,34 +11,34 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Cluster.Blobs;
 
 /// <summary>
-/// Stores each blob on three nodes (see <see cref="BlobPlaces"/>). A write is acknowledged once two replicas are durable; the third is written in the
+/// Stores each blob on three nodes (see <see cref="BlobPlacement"/>). A write is acknowledged once two replicas are durable; the third is written in the
 /// background or by repair. Reads prefer the local replica.
 /// </summary>
 internal sealed class ReplicatedObjectStorage : IObjectStorage
 {
-    private static readonly Comparer<ClusterPeer> ById = Comparer<ClusterPeer>.Create(static (one, other) => string.CompareOrdinal(one.Addr, other.Addr));
+    private static readonly Comparer<ClusterPeer> ByAddress = Comparer<ClusterPeer>.Create(static (one, other) => string.CompareOrdinal(one.Addr, other.Addr));
 
     // Matches the metadata retry timeout, so that both tolerate the same outage.
-    private static readonly TimeSpan Patience = new SharedStoreOptions().Patience;
+    private static readonly TimeSpan RetryTimeout = new SharedStoreOptions().RetryTimeout;
 
     private readonly ClusterPeer _self;
     private readonly LocalObjectStorage _local;
     private readonly PeerServer _server;
     private readonly Func<ClusterPeer, PeerClient> _connect;
-    private readonly ConcurrentBag<PeerClient> _known = [];
-    private readonly CancellationTokenSource _ended = new();
+    private readonly ConcurrentBag<PeerClient> _allClients = [];
+    private readonly CancellationTokenSource _shutdown = new();
     private readonly BlobHandover _handover;
-    private readonly Retries _reads;
-    private readonly Retries _writes;
+    private readonly RowStoreRetryPolicy _reads;
+    private readonly RowStoreRetryPolicy _writes;
     private ImmutableArray<PeerClient> _peers = [];
     private bool _isDisposed;
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The storage disposes it.")]
     private ReplicatedObjectStorage(
-        ClusterPeer self, LocalObjectStorage local, ArrivingBlobs arriving, PeerServer server, Func<ClusterPeer, PeerClient> connect, TimeProvider time, Action<string> say)
+        ClusterPeer self, LocalObjectStorage local, BlobReceiver arriving, PeerServer server, Func<ClusterPeer, PeerClient> connect, TimeProvider time, Action<string> logMessage)
     {
-        (_self, _local, _server, _connect, Repair) = (self, local, server, connect, new BlobRepair(self, local, arriving, () => _peers, say));
-        (_handover, _reads, _writes) = (new BlobHandover(Repair), new Retries(time, Patience), new Retries(time, Patience));
+        (_self, _local, _server, _connect, Repair) = (self, local, server, connect, new BlobRepair(self, local, arriving, () => _peers, logMessage));
+        (_handover, _reads, _writes) = (new BlobHandover(Repair), new RowStoreRetryPolicy(time, RetryTimeout), new RowStoreRetryPolicy(time, RetryTimeout));
     }
 
     /// <inheritdoc/>
@@ -54,11 +54,11 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     /// <param name="local">The node's local storage. Disposed with this instance.</param>
     /// <param name="server">The peer server. Disposed with this instance.</param>
     public static ReplicatedObjectStorage Start(
-        ClusterSettings settings, ClusterCertificates certificates, LocalObjectStorage local, PeerServer server, TimeProvider time, Action<string> say)
+        ClusterSettings settings, ClusterCertificates certificates, LocalObjectStorage local, PeerServer server, TimeProvider time, Action<string> logMessage)
     {
-        var arriving = new ArrivingBlobs(local);
-        var storage = new ReplicatedObjectStorage(settings.Self, local, arriving, server, peer => new PeerClient(peer, certificates, time), time, say);
-        storage.Use(KnownMachines.OthersOf(settings));
+        var arriving = new BlobReceiver(local);
+        var storage = new ReplicatedObjectStorage(settings.Self, local, arriving, server, peer => new PeerClient(peer, certificates, time), time, logMessage);
+        storage.SetPeers(PeerRegistry.GetPeers(settings));
         server.MapBlobs(new BlobEndpoints(local, arriving, storage.Repair).HandleAsync);
         return storage;
     }
@@ -66,10 +66,10 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     public BlobRepair Repair { get; }
 
     /// <summary>Replaces the set of peers.</summary>
-    public void Use(ImmutableArray<ClusterPeer> others)
+    public void SetPeers(ImmutableArray<ClusterPeer> others)
     {
         var before = _peers;
-        if (others.Order(ById).SequenceEqual(before.Select(peer => peer.Peer).Order(ById)))
+        if (others.Order(ByAddress).SequenceEqual(before.Select(peer => peer.Peer).Order(ByAddress)))
         {
             return;
         }
@@ -77,7 +77,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         // Requests to a removed peer may still be in flight, so its client is disposed only with the storage.
         _peers = [.. others.Select(other => before.FirstOrDefault(peer => peer.Peer == other) ?? Connect(other))];
         _handover.End();
-        Repair.Ask();
+        Repair.RequestPass();
     }
 
     /// <inheritdoc cref="BlobHandover.FindIncompleteAsync"/>
@@ -90,7 +90,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         var blob = await _local.WriteAsync(address, content, length, cancellationToken);
         try
         {
-            await SpreadAsync(blob, cancellationToken);
+            await ReplicateAsync(blob, cancellationToken);
             return blob;
         }
         catch
@@ -104,7 +104,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     /// <inheritdoc/>
     public async ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
     {
-        BlobCorruptException? damage = null;
+        BlobCorruptException? corruption = null;
         try
         {
             if (await _local.OpenAsync(blob, offset, length, cancellationToken) is { } content)
@@ -114,14 +114,14 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         }
         catch (BlobCorruptException e) when (!_peers.IsEmpty)
         {
-            damage = e;
+            corruption = e;
         }
 
-        var other = await OpenElsewhereAsync(blob, offset, length, damage, cancellationToken);
-        return other is not null ? Continue(other) : damage is null ? null : throw damage;
+        var other = await OpenRemoteAsync(blob, offset, length, corruption, cancellationToken);
+        return other is not null ? Continue(other) : corruption is null ? null : throw corruption;
 
-        ContinuedStream Continue(Stream first)
-            => new(first, length, (done, error, token) => OpenElsewhereAsync(blob, offset + done, length - done, error as BlobCorruptException, token));
+        FailoverStream Continue(Stream first)
+            => new(first, length, (done, error, token) => OpenRemoteAsync(blob, offset + done, length - done, error as BlobCorruptException, token));
     }
 
     /// <inheritdoc/>
@@ -132,29 +132,29 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     }
 
     /// <summary>Opens a peer's replica. A corrupt local replica is deleted so that repair can replace it.</summary>
-    private async ValueTask<Stream?> OpenElsewhereAsync(StoredBlob blob, long offset, long length, BlobCorruptException? damage, CancellationToken cancellationToken)
+    private async ValueTask<Stream?> OpenRemoteAsync(StoredBlob blob, long offset, long length, BlobCorruptException? corruption, CancellationToken cancellationToken)
     {
         for (var attempt = _reads.Begin(); ;)
         {
             try
             {
-                var content = await FindElsewhereAsync(blob, offset, length, damage, cancellationToken);
+                var content = await TryOpenRemoteAsync(blob, offset, length, corruption, cancellationToken);
                 attempt.Succeed();
                 return content;
             }
             catch (StorageUnavailableException e)
             {
-                await PauseAsync(attempt, e, cancellationToken);
+                await BackOffAsync(attempt, e, cancellationToken);
             }
         }
     }
 
-    private async ValueTask<Stream?> FindElsewhereAsync(StoredBlob blob, long offset, long length, BlobCorruptException? damage, CancellationToken cancellationToken)
+    private async ValueTask<Stream?> TryOpenRemoteAsync(StoredBlob blob, long offset, long length, BlobCorruptException? corruption, CancellationToken cancellationToken)
     {
         // Peers that failed recently are tried last.
         HttpRequestException? fault = null;
-        var unsure = BlobPlaces.Rank(blob.Id, _peers, static peer => peer.Peer);
-        foreach (var isLastHope in new[] { false, true })
+        var unsure = BlobPlacement.Rank(blob.Id, _peers, static peer => peer.Peer);
+        foreach (var ignoreCooldown in new[] { false, true })
         {
             var asked = unsure;
             unsure = [];
@@ -162,16 +162,16 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             {
                 try
                 {
-                    if (await peer.OpenAsync(blob, offset, length, isLastHope, cancellationToken) is { } content)
+                    if (await peer.OpenAsync(blob, offset, length, ignoreCooldown, cancellationToken) is { } content)
                     {
-                        if (damage is not null)
+                        if (corruption is not null)
                         {
                             await _local.DeleteAsync(blob, cancellationToken);
                         }
 
-                        if (BlobPlaces.IsKeptBy(blob.Id, _self.Id, [_self, .. _peers.Select(static other => other.Peer)]))
+                        if (BlobPlacement.IsAssignedTo(blob.Id, _self.Id, [_self, .. _peers.Select(static other => other.Peer)]))
                         {
-                            Repair.Ask();
+                            Repair.RequestPass();
                         }
 
                         return content;
@@ -253,78 +253,78 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             return;
         }
 
-        await _ended.CancelAsync();
+        await _shutdown.CancelAsync();
         await _server.DisposeAsync();
 
-        foreach (var peer in _known)
+        foreach (var peer in _allClients)
         {
             peer.Dispose();
         }
 
         await _local.DisposeAsync();
-        _ended.Dispose();
+        _shutdown.Dispose();
     }
 
     private PeerClient Connect(ClusterPeer peer)
     {
         var client = _connect(peer);
-        _known.Add(client);
+        _allClients.Add(client);
         return client;
     }
 
     /// <summary>Replicates a blob and returns once one peer has stored it. Spare nodes substitute for unreachable ones.</summary>
-    private async ValueTask SpreadAsync(StoredBlob blob, CancellationToken cancellationToken)
+    private async ValueTask ReplicateAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         // Null represents this node.
-        var ranked = BlobPlaces.Rank(blob.Id, [null, .. _peers], peer => peer?.Peer ?? _self);
-        var places = ranked[..Math.Min(BlobPlaces.Copies, ranked.Length)].OfType<PeerClient>().Select(peer => CopyToAsync(peer, blob)).ToArray();
-        var (spare, asked) = (ranked.Skip(BlobPlaces.Copies).OfType<PeerClient>().ToArray(), 0);
-        var (attempt, copies) = (_writes.Begin(), places.ToList());
+        var ranked = BlobPlacement.Rank(blob.Id, [null, .. _peers], peer => peer?.Peer ?? _self);
+        var places = ranked[..Math.Min(BlobPlacement.ReplicaCount, ranked.Length)].OfType<PeerClient>().Select(peer => CopyToAsync(peer, blob)).ToArray();
+        var (spare, asked) = (ranked.Skip(BlobPlacement.ReplicaCount).OfType<PeerClient>().ToArray(), 0);
+        var (attempt, replicas) = (_writes.Begin(), places.ToList());
         for (var isSafe = ranked.Length == 1; !isSafe;)
         {
-            if (copies.Count == 0 && asked < spare.Length)
+            if (replicas.Count == 0 && asked < spare.Length)
             {
-                copies.Add(CopyToAsync(spare[asked++], blob));
+                replicas.Add(CopyToAsync(spare[asked++], blob));
             }
-            else if (copies.Count == 0)
+            else if (replicas.Count == 0)
             {
-                await PauseAsync(attempt, new StorageUnavailableException("No other cluster node is reachable. A write requires two replicas."), cancellationToken);
-                copies.AddRange(_peers.Select(peer => CopyToAsync(peer, blob)));
+                await BackOffAsync(attempt, new StorageUnavailableException("No other cluster node is reachable. A write requires two replicas."), cancellationToken);
+                replicas.AddRange(_peers.Select(peer => CopyToAsync(peer, blob)));
                 continue;
             }
 
-            var ended = await Task.WhenAny(copies).WaitAsync(cancellationToken);
-            copies.Remove(ended);
+            var ended = await Task.WhenAny(replicas).WaitAsync(cancellationToken);
+            replicas.Remove(ended);
             isSafe = await ended;
         }
 
         attempt.Succeed();
 
-        if (places.Length == BlobPlaces.Copies)
+        if (places.Length == BlobPlacement.ReplicaCount)
         {
             _ = DropAsync(blob, places);
         }
     }
 
     /// <summary>Backs off before a retry, or throws once the retry timeout has passed.</summary>
-    private static async ValueTask PauseAsync(Retries.Attempt attempt, StorageUnavailableException error, CancellationToken cancellationToken)
+    private static async ValueTask BackOffAsync(RowStoreRetryPolicy.Attempt attempt, StorageUnavailableException error, CancellationToken cancellationToken)
     {
-        if (!attempt.MayRepeat(new RowStoreException(RowStoreFault.Unavailable, error.Message, error)))
+        if (!attempt.ShouldRetry(new RowStoreException(RowStoreFault.Unavailable, error.Message, error)))
         {
             throw error;
         }
 
-        await Task.Delay(attempt.NextPause(), cancellationToken);
+        await Task.Delay(attempt.NextDelay(), cancellationToken);
     }
 
     /// <summary>Deletes the local replica once three other nodes have the blob.</summary>
-    private async Task DropAsync(StoredBlob blob, Task<bool>[] copies)
+    private async Task DropAsync(StoredBlob blob, Task<bool>[] replicas)
     {
-        if ((await Task.WhenAll(copies)).All(isThere => isThere))
+        if ((await Task.WhenAll(replicas)).All(isThere => isThere))
         {
             try
             {
-                await _local.DeleteAsync(blob, _ended.Token);
+                await _local.DeleteAsync(blob, _shutdown.Token);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
             {
@@ -337,16 +337,16 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     {
         try
         {
-            await using var content = await _local.OpenAsync(blob, 0, blob.Length, _ended.Token);
+            await using var content = await _local.OpenAsync(blob, 0, blob.Length, _shutdown.Token);
             if (content is null)
             {
                 return false;
             }
 
-            await peer.StoreAsync(blob, content, _ended.Token);
+            await peer.StoreAsync(blob, content, _shutdown.Token);
             if (peer.HasMissed)
             {
-                await peer.AskToRepairAsync(leaving: "", _ended.Token);
+                await peer.RequestRepairAsync(leaving: "", _shutdown.Token);
                 peer.HasMissed = false;
             }
 

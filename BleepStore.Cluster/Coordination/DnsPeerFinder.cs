@@ -14,23 +14,23 @@ internal sealed class DnsPeerFinder(DnsDiscovery dns)
     /// resolved IP addresses may change.
     /// </summary>
     public async Task<ImmutableArray<ClusterPeer>> FindOthersAsync(
-        ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, Action<string> say, CancellationToken cancellationToken)
+        ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, Action<string> logMessage, CancellationToken cancellationToken)
     {
-        for (var said = ""; ; await Task.Delay(dns.RefreshInterval, time, cancellationToken))
+        for (var lastLogged = ""; ; await Task.Delay(dns.RefreshInterval, time, cancellationToken))
         {
-            var answers = await Task.WhenAll((await ResolveAsync(cancellationToken)).Select(address => AskAsync(address, certificates, time, cancellationToken)));
-            var others = answers.OfType<MachineState>().Where(machine => machine.Peer.Id != settings.Self.Id).DistinctBy(machine => machine.Peer.Id).ToImmutableArray();
-            if (others.Any(machine => !machine.IsNew) || others.Length == dns.Machines - 1)
+            var responses = await Task.WhenAll((await ResolveAsync(cancellationToken)).Select(address => ProbeAsync(address, certificates, time, cancellationToken)));
+            var others = responses.OfType<NodeState>().Where(node => node.Peer.Id != settings.Self.Id).DistinctBy(node => node.Peer.Id).ToImmutableArray();
+            if (others.Any(node => !node.IsNew) || others.Length == dns.Machines - 1)
             {
-                return [.. others.Select(machine => machine.Peer)];
+                return [.. others.Select(node => node.Peer)];
             }
 
             var found = others.Length < dns.Machines
                 ? $"Waiting for more nodes: {dns.Name} resolves to {others.Length + 1} of the {dns.Machines} nodes required by cluster.dns.machines."
                 : $"{dns.Name} resolves to {others.Length + 1} new nodes, but cluster.dns.machines is {dns.Machines}. Waiting until the numbers match.";
-            if (found != said)
+            if (found != lastLogged)
             {
-                say(said = found);
+                logMessage(lastLogged = found);
             }
         }
     }
@@ -48,13 +48,13 @@ internal sealed class DnsPeerFinder(DnsDiscovery dns)
         }
     }
 
-    private async Task<MachineState?> AskAsync(IPAddress address, ClusterCertificates certificates, TimeProvider time, CancellationToken cancellationToken)
+    private async Task<NodeState?> ProbeAsync(IPAddress address, ClusterCertificates certificates, TimeProvider time, CancellationToken cancellationToken)
     {
         var host = address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : address.ToString();
         using var client = new PeerClient(new ClusterPeer("", host, dns.Port), certificates, time);
         try
         {
-            return await client.FindStateAsync(cancellationToken);
+            return await client.GetStateAsync(cancellationToken);
         }
         catch (HttpRequestException)
         {

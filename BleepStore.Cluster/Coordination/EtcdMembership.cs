@@ -11,40 +11,40 @@ namespace BleepStore.Cluster.Coordination;
 /// <summary>
 /// Uses etcd's member list as the cluster membership when each node runs an etcd member. The configured peers serve only for bootstrap and as seeds.
 /// </summary>
-/// <param name="asked">The nodes to query.</param>
-internal sealed class EtcdMembership(IEnumerable<ClusterPeer> asked, ClusterCertificates certificates) : IMembership
+/// <param name="seeds">The nodes to query.</param>
+internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCertificates certificates) : IMembership
 {
     // etcd rejects membership changes until it is healthy, which takes a few seconds after each change.
-    private const int MostAttempts = 30;
-    private const char BeforeZone = '@';
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private const int MaxAttempts = 30;
+    private const char ZoneSeparator = '@';
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly EtcdMembers _etcd = new(new EtcdOptions([.. asked.Select(peer => peer.EtcdClient)], Tls: certificates.ClientOptions), TimeProvider.System);
+    private readonly EtcdFailoverClient _etcd = new(new EtcdOptions([.. seeds.Select(peer => peer.EtcdClient)], Tls: certificates.ClientOptions), TimeProvider.System);
 
     /// <inheritdoc/>
     public async Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken)
     {
-        var lists = await _etcd.AskAllAsync((invoker, options) => new MembersClient(invoker).MemberListAsync(new MemberListRequest(), options), cancellationToken);
+        var lists = await _etcd.SendToAllAsync((invoker, options) => new MembersClient(invoker).MemberListAsync(new MemberListRequest(), options), cancellationToken);
         return lists.OfType<MemberListResponse>().MaxBy(list => list.Header.RaftTerm) is { } known ? Read(known.Members) : null;
     }
 
     /// <summary>Returns true if any queried member has a leader.</summary>
     public async Task<bool> HasLeaderAsync(CancellationToken cancellationToken)
-        => (await _etcd.AskAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken))
+        => (await _etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken))
             .Any(status => status is { Leader: > 0 });
 
     /// <inheritdoc/>
     public async Task AddAsync(ClusterPeer peer, CancellationToken cancellationToken)
-        => await RepeatAsync(
-            (invoker, options) => new MembersClient(invoker).MemberAddAsync(new MemberAddRequest { PeerUrls = { TextOf(peer.EtcdPeer) }, IsLearner = true }, options), cancellationToken);
+        => await RetryAsync(
+            (invoker, options) => new MembersClient(invoker).MemberAddAsync(new MemberAddRequest { PeerUrls = { FormatUrl(peer.EtcdPeer) }, IsLearner = true }, options), cancellationToken);
 
     /// <inheritdoc/>
     public async Task TryPromoteAsync(ClusterMember member, CancellationToken cancellationToken)
     {
         try
         {
-            await _etcd.AskAsync(
-                (invoker, options) => new MembersClient(invoker).MemberPromoteAsync(new MemberPromoteRequest { Id = member.Number }, options), isCommit: false, cancellationToken);
+            await _etcd.SendAsync(
+                (invoker, options) => new MembersClient(invoker).MemberPromoteAsync(new MemberPromoteRequest { Id = member.MemberId }, options), isCommit: false, cancellationToken);
         }
         catch (RowStoreException)
         {
@@ -53,15 +53,15 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> asked, ClusterCert
 
     /// <inheritdoc/>
     public async Task RemoveAsync(ClusterMember member, CancellationToken cancellationToken)
-        => await RepeatAsync((invoker, options) => new MembersClient(invoker).MemberRemoveAsync(new MemberRemoveRequest { Id = member.Number }, options), cancellationToken);
+        => await RetryAsync((invoker, options) => new MembersClient(invoker).MemberRemoveAsync(new MemberRemoveRequest { Id = member.MemberId }, options), cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<ClusterStatus> DescribeAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<MachineRows?> rows, CancellationToken cancellationToken)
+    public async Task<ClusterStatus> GetStatusAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
     {
-        using var etcd = new EtcdMembers(new EtcdOptions([.. members.Select(member => member.Peer.EtcdClient)], Tls: certificates.ClientOptions), TimeProvider.System);
-        var answers = await etcd.AskAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
-        var nodes = members.Zip(answers, rows).Select(static node => Describe(node.First, node.Second, node.Third ?? default)).ToImmutableArray();
-        var latest = answers.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
+        using var etcd = new EtcdFailoverClient(new EtcdOptions([.. members.Select(member => member.Peer.EtcdClient)], Tls: certificates.ClientOptions), TimeProvider.System);
+        var responses = await etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
+        var nodes = members.Zip(responses, rows).Select(static node => Describe(node.First, node.Second, node.Third ?? default)).ToImmutableArray();
+        var latest = responses.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
         return new ClusterStatus(self.Id, nodes.FirstOrDefault(node => node.State == "leader")?.Id, latest?.RaftTerm ?? 0, latest?.RaftIndex ?? 0, nodes);
     }
 
@@ -69,15 +69,15 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> asked, ClusterCert
     public void Dispose() => _etcd.Dispose();
 
     /// <summary>Returns a node's etcd member name. It includes the zone so that other nodes learn it.</summary>
-    public static string NameOf(ClusterPeer peer) => peer.Zone is null ? peer.Id : $"{peer.Id}{BeforeZone}{peer.Zone}";
+    public static string NameOf(ClusterPeer peer) => peer.Zone is null ? peer.Id : $"{peer.Id}{ZoneSeparator}{peer.Zone}";
 
     /// <summary>Formats a URL as etcd expects it.</summary>
-    public static string TextOf(Uri url) => url.GetLeftPart(UriPartial.Authority);
+    public static string FormatUrl(Uri url) => url.GetLeftPart(UriPartial.Authority);
 
-    private static ClusterNodeStatus Describe(ClusterMember member, StatusResponse? status, MachineRows rows) => new(
+    private static ClusterNodeStatus Describe(ClusterMember member, StatusResponse? status, ReplicaStatus rows) => new(
         member.Peer.Id,
         member.Peer.Addr,
-        member.Peer.Id.Length == 0 ? "expected" : status is null ? "unreachable" : member.IsLearning ? "learner" : status.Leader == status.Header.MemberId ? "leader" : "follower",
+        member.Peer.Id.Length == 0 ? "expected" : status is null ? "unreachable" : member.IsLearner ? "learner" : status.Leader == status.Header.MemberId ? "leader" : "follower",
         status?.RaftAppliedIndex ?? 0,
         rows.Bytes)
     {
@@ -90,22 +90,22 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> asked, ClusterCert
     private static ClusterPeer PeerOf(Member member)
     {
         var url = new Uri(member.PeerUrls.FirstOrDefault() ?? "https://unknown:1", UriKind.Absolute);
-        var name = member.Name.Split(BeforeZone);
+        var name = member.Name.Split(ZoneSeparator);
         return new ClusterPeer(name[0], url.Host, url.Port - ClusterPeer.EtcdPeerPort) { Zone = name.ElementAtOrDefault(1) };
     }
 
-    private async Task RepeatAsync<T>(Func<Grpc.Core.CallInvoker, Grpc.Core.CallOptions, Grpc.Core.AsyncUnaryCall<T>> ask, CancellationToken cancellationToken)
+    private async Task RetryAsync<T>(Func<Grpc.Core.CallInvoker, Grpc.Core.CallOptions, Grpc.Core.AsyncUnaryCall<T>> call, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                await _etcd.AskAsync(ask, isCommit: false, cancellationToken);
+                await _etcd.SendAsync(call, isCommit: false, cancellationToken);
                 return;
             }
-            catch (RowStoreException) when (attempt < MostAttempts)
+            catch (RowStoreException) when (attempt < MaxAttempts)
             {
-                await Task.Delay(Pause, cancellationToken);
+                await Task.Delay(RetryDelay, cancellationToken);
             }
         }
     }

@@ -12,54 +12,54 @@ namespace BleepStore.Cluster.Coordination;
 internal sealed class EtcdProcess : IDisposable
 {
     private const string Program = "etcd";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LookForLeader = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(2);
 
     private readonly ClusterSettings _settings;
     private readonly ClusterCertificates _certificates;
     private readonly bool _hasBlobs;
     private readonly TimeProvider _time;
-    private readonly Action<string> _say;
+    private readonly Action<string> _logMessage;
     private readonly Action<string> _fatal;
     private readonly string _data;
 
     // Reused across attempts, because under load the first connection can take longer than one attempt.
     private readonly EtcdMembership _own;
     private readonly EtcdMembership _others;
-    private readonly CancellationTokenSource _ended = new();
+    private readonly CancellationTokenSource _shutdown = new();
     private readonly Thread _thread;
     private volatile Process? _process;
 
     /// <summary>Starts etcd. A new or wiped node joins as a new member.</summary>
     /// <param name="hasBlobs">True if the node has served this store before.</param>
-    /// <param name="say">Receives etcd output and membership messages.</param>
+    /// <param name="logMessage">Receives etcd output and membership messages.</param>
     /// <param name="fatal">Called once if the node is removed from the cluster.</param>
-    public EtcdProcess(ClusterSettings settings, ClusterCertificates certificates, bool hasBlobs, TimeProvider time, Action<string> say, Action<string> fatal)
+    public EtcdProcess(ClusterSettings settings, ClusterCertificates certificates, bool hasBlobs, TimeProvider time, Action<string> logMessage, Action<string> fatal)
     {
-        (_settings, _certificates, _hasBlobs, _time, _say, _fatal) = (settings, certificates, hasBlobs, time, say, fatal);
+        (_settings, _certificates, _hasBlobs, _time, _logMessage, _fatal) = (settings, certificates, hasBlobs, time, logMessage, fatal);
         _data = Path.Join(settings.Directory, "etcd");
         _own = new EtcdMembership([settings.Self], certificates);
-        _others = new EtcdMembership(KnownMachines.OthersOf(settings), certificates);
+        _others = new EtcdMembership(PeerRegistry.GetPeers(settings), certificates);
         // The parent-death signal fires when the starting thread exits, so that thread must outlive etcd.
         _thread = new Thread(Run) { IsBackground = true, Name = Program };
         _thread.Start();
     }
 
     /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
-    public static bool IsNew(ClusterSettings settings) => File.Exists(PathOfUnmade(settings)) || !Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
+    public static bool IsNew(ClusterSettings settings) => File.Exists(BootstrapMarkerPath(settings)) || !Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        _ended.Cancel();
+        _shutdown.Cancel();
         if (_process is { } process)
         {
             try
             {
                 using var stop = Process.Start("kill", ["-TERM", Text(process.Id)]);
                 stop.WaitForExit();
-                if (!_thread.Join(Patience))
+                if (!_thread.Join(ShutdownTimeout))
                 {
                     process.Kill();
                 }
@@ -73,64 +73,64 @@ internal sealed class EtcdProcess : IDisposable
         _thread.Join();
         _own.Dispose();
         _others.Dispose();
-        _ended.Dispose();
+        _shutdown.Dispose();
     }
 
-    private static string PathOfUnmade(ClusterSettings settings) => Path.Join(settings.Directory, "unmade");
+    private static string BootstrapMarkerPath(ClusterSettings settings) => Path.Join(settings.Directory, "unmade");
 
     private void Run()
     {
-        var said = "";
-        while (!_ended.IsCancellationRequested)
+        var lastLogged = "";
+        while (!_shutdown.IsCancellationRequested)
         {
             try
             {
-                using var process = new Process { StartInfo = Describe(MakeArguments()) };
-                process.ErrorDataReceived += (_, line) => Say(line.Data);
-                process.OutputDataReceived += (_, line) => Say(line.Data);
+                using var process = new Process { StartInfo = CreateStartInfo(BuildArguments()) };
+                process.ErrorDataReceived += (_, line) => LogOutput(line.Data);
+                process.OutputDataReceived += (_, line) => LogOutput(line.Data);
                 process.Start();
                 _process = process;
                 process.BeginErrorReadLine();
                 process.BeginOutputReadLine();
-                WaitForEnd(process);
+                WaitForExit(process);
                 _process = null;
-                if (!_ended.IsCancellationRequested && Waiting.For(new ValueTask<bool>(WasRemovedAsync(_ended.Token))))
+                if (!_shutdown.IsCancellationRequested && Blocking.Wait(new ValueTask<bool>(WasRemovedAsync(_shutdown.Token))))
                 {
-                    _fatal(IMembership.TakenOut(_settings.Self));
+                    _fatal(IMembership.RemovedMessage(_settings.Self));
                     return;
                 }
             }
             catch (System.ComponentModel.Win32Exception)
             {
-                _say("Failed to start etcd. Cluster mode requires etcd 3.4 or later; install the etcd-server package.");
+                _logMessage("Failed to start etcd. Cluster mode requires etcd 3.4 or later; install the etcd-server package.");
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                if (said != e.Message)
+                if (lastLogged != e.Message)
                 {
-                    _say(said = e.Message);
+                    _logMessage(lastLogged = e.Message);
                 }
             }
 
-            _ended.Token.WaitHandle.WaitOne(Pause);
+            _shutdown.Token.WaitHandle.WaitOne(RestartDelay);
         }
     }
 
     /// <summary>Waits for etcd to exit. Marks the cluster as bootstrapped once the member has seen a leader.</summary>
-    private void WaitForEnd(Process process)
+    private void WaitForExit(Process process)
     {
-        while (File.Exists(PathOfUnmade(_settings)) && !process.WaitForExit(LookForLeader))
+        while (File.Exists(BootstrapMarkerPath(_settings)) && !process.WaitForExit(LeaderPollInterval))
         {
-            if (Waiting.For(new ValueTask<bool>(_own.HasLeaderAsync(_ended.Token))))
+            if (Blocking.Wait(new ValueTask<bool>(_own.HasLeaderAsync(_shutdown.Token))))
             {
-                File.Delete(PathOfUnmade(_settings));
+                File.Delete(BootstrapMarkerPath(_settings));
             }
         }
 
         process.WaitForExit();
     }
 
-    private static ProcessStartInfo Describe(IReadOnlyList<string> arguments)
+    private static ProcessStartInfo CreateStartInfo(IReadOnlyList<string> arguments)
         => new(OperatingSystem.IsLinux() ? "setpriv" : Program, OperatingSystem.IsLinux() ? ["--pdeathsig", "KILL", Program, .. arguments] : arguments)
         {
             UseShellExecute = false,
@@ -138,9 +138,9 @@ internal sealed class EtcdProcess : IDisposable
             RedirectStandardOutput = true,
         };
 
-    private string[] MakeArguments()
+    private string[] BuildArguments()
     {
-        var isRecovering = new RowFolder(_settings.ReplicaDirectory).IsRecovering;
+        var isRecovering = new ReplicaDirectory(_settings.ReplicaDirectory).IsRecovering;
         var (members, isNew) = (_settings.All.Select(peer => $"{EtcdMembership.NameOf(peer)}={Text(peer.EtcdPeer)}").ToImmutableArray(), true);
         if (!Directory.Exists(Path.Join(_data, "member", "wal")))
         {
@@ -150,16 +150,16 @@ internal sealed class EtcdProcess : IDisposable
                 Directory.Delete(_data, recursive: true);
             }
 
-            (members, isNew) = isRecovering ? ([$"{EtcdMembership.NameOf(_settings.Self)}={Text(_settings.Self.EtcdPeer)}"], true) : Waiting.For(new ValueTask<(ImmutableArray<string>, bool)>(JoinAsync(members, _ended.Token)));
+            (members, isNew) = isRecovering ? ([$"{EtcdMembership.NameOf(_settings.Self)}={Text(_settings.Self.EtcdPeer)}"], true) : Blocking.Wait(new ValueTask<(ImmutableArray<string>, bool)>(JoinAsync(members, _shutdown.Token)));
             Directory.CreateDirectory(_settings.Directory);
             if (isNew)
             {
-                File.WriteAllText(PathOfUnmade(_settings), "");
+                File.WriteAllText(BootstrapMarkerPath(_settings), "");
             }
         }
 
         // Recovery drops all other members.
-        string[] alone = isRecovering ? ["--force-new-cluster"] : [];
+        string[] recoveryFlags = isRecovering ? ["--force-new-cluster"] : [];
         var (authority, certificate, key) = _certificates.Write(Path.Join(_settings.Directory, "tls"));
         return
         [
@@ -178,7 +178,7 @@ internal sealed class EtcdProcess : IDisposable
             "--snapshot-count", "1000",
             "--max-request-bytes", "16777216",
             "--logger", "zap", "--log-level", "error",
-            .. alone,
+            .. recoveryFlags,
         ];
     }
 
@@ -186,7 +186,7 @@ internal sealed class EtcdProcess : IDisposable
     private async Task<bool> WasRemovedAsync(CancellationToken cancellationToken)
     {
         // The peers may have changed since startup.
-        using var others = new EtcdMembership(KnownMachines.OthersOf(_settings), _certificates);
+        using var others = new EtcdMembership(PeerRegistry.GetPeers(_settings), _certificates);
         return await others.FindAsync(cancellationToken) is { Length: > 0 } members && members.All(member => member.Peer.EtcdPeer != _settings.Self.EtcdPeer);
     }
 
@@ -210,13 +210,13 @@ internal sealed class EtcdProcess : IDisposable
         }
 
         var address = _settings.Self.EtcdPeer;
-        if (known.FirstOrDefault(member => member.Peer.Id == _settings.Self.Id && member.Peer.EtcdPeer != address) is { } namesake)
+        if (known.FirstOrDefault(member => member.Peer.Id == _settings.Self.Id && member.Peer.EtcdPeer != address) is { } existing)
         {
-            throw new IOException(IMembership.NameIsTaken(namesake.Peer, _settings.Self));
+            throw new IOException(IMembership.DuplicateIdMessage(existing.Peer, _settings.Self));
         }
 
         var former = known.FirstOrDefault(member => member.Peer.EtcdPeer == address);
-        if (former is { HasServed: false, Peer.Id.Length: > 0 })
+        if (former is { HasStarted: false, Peer.Id.Length: > 0 })
         {
             // The cluster is bootstrapping, and this node is an initial member.
             return (NamesOf(known), true);
@@ -226,12 +226,12 @@ internal sealed class EtcdProcess : IDisposable
         var replacing = Path.Join(_settings.Directory, "replacing");
         if (former is null && !File.Exists(replacing))
         {
-            throw new IOException(IMembership.NotAdded(_settings.Self));
+            throw new IOException(IMembership.NotAddedMessage(_settings.Self));
         }
 
-        if (former is { HasServed: true })
+        if (former is { HasStarted: true })
         {
-            _say($"etcd: this node's data directory was emptied; rejoining as a new member in place of {former.Number:x}");
+            _logMessage($"etcd: this node's data directory was emptied; rejoining as a new member in place of {former.MemberId:x}");
             Directory.CreateDirectory(_settings.Directory);
             await File.WriteAllTextAsync(replacing, "", cancellationToken);
             await _others.RemoveAsync(former, cancellationToken);
@@ -247,8 +247,8 @@ internal sealed class EtcdProcess : IDisposable
         var members = await _others.FindAsync(cancellationToken) ?? throw new IOException("Lost contact with the other cluster nodes.");
         return (NamesOf(members), false);
 
-        ImmutableArray<string> NamesOf(ImmutableArray<ClusterMember> machines)
-            => [.. machines.Select(member => $"{EtcdMembership.NameOf(member.Peer.EtcdPeer == address ? _settings.Self : member.Peer)}={EtcdMembership.TextOf(member.Peer.EtcdPeer)}")];
+        ImmutableArray<string> NamesOf(ImmutableArray<ClusterMember> nodes)
+            => [.. nodes.Select(member => $"{EtcdMembership.NameOf(member.Peer.EtcdPeer == address ? _settings.Self : member.Peer)}={EtcdMembership.FormatUrl(member.Peer.EtcdPeer)}")];
     }
 
     /// <summary>
@@ -257,12 +257,12 @@ internal sealed class EtcdProcess : IDisposable
     /// </summary>
     private async Task RequireAllNewAsync(CancellationToken cancellationToken)
     {
-        foreach (var peer in KnownMachines.OthersOf(_settings))
+        foreach (var peer in PeerRegistry.GetPeers(_settings))
         {
             using var client = new PeerClient(peer, _certificates, _time);
             try
             {
-                if (!(await client.FindStateAsync(cancellationToken)).IsNew)
+                if (!(await client.GetStateAsync(cancellationToken)).IsNew)
                 {
                     throw new IOException($"Waiting for the existing cluster to become available: {peer.Addr} is already a member.");
                 }
@@ -274,12 +274,12 @@ internal sealed class EtcdProcess : IDisposable
         }
     }
 
-    private void Say(string? line)
+    private void LogOutput(string? line)
     {
         // etcd logs every Raft vote regardless of the log level.
         if (!string.IsNullOrWhiteSpace(line) && !line.Contains(" INFO: ", StringComparison.Ordinal))
         {
-            _say($"etcd: {line}");
+            _logMessage($"etcd: {line}");
         }
     }
 

@@ -20,16 +20,16 @@ internal interface IMembership : IDisposable
 
     /// <summary>Reports the status of each member.</summary>
     /// <param name="rows">Each member's replica status, or null if it is unreachable.</param>
-    Task<ClusterStatus> DescribeAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<MachineRows?> rows, CancellationToken cancellationToken);
+    Task<ClusterStatus> GetStatusAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken);
 
     /// <summary>The error for a node that was removed.</summary>
-    static string TakenOut(ClusterPeer self)
+    static string RemovedMessage(ClusterPeer self)
         => $"This node was removed from the cluster. To rejoin, empty its data directories and run this on another node: bleepstore cluster add {self.Addr}";
 
     /// <summary>The error for a node that has not been added.</summary>
-    static string NotAdded(ClusterPeer self) => $"This node is not in the cluster yet. Run this on an existing member: bleepstore cluster add {self.Addr}";
+    static string NotAddedMessage(ClusterPeer self) => $"This node is not in the cluster yet. Run this on an existing member: bleepstore cluster add {self.Addr}";
 
     /// <summary>The error for a node whose ID is in use.</summary>
-    static string NameIsTaken(ClusterPeer namesake, ClusterPeer self)
-        => $"Node {namesake.Id} already exists at {namesake.Addr}. To replace it with this node, run: bleepstore cluster replace {namesake.Id} {self.Addr}";
+    static string DuplicateIdMessage(ClusterPeer existing, ClusterPeer self)
+        => $"Node {existing.Id} already exists at {existing.Addr}. To replace it with this node, run: bleepstore cluster replace {existing.Id} {self.Addr}";
 }

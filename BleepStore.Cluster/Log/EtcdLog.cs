@@ -13,16 +13,16 @@ namespace BleepStore.Cluster.Log;
 /// </summary>
 internal sealed class EtcdLog : ICommitLog
 {
-    private readonly EtcdMembers _members;
-    private readonly EarlierRows _earlier;
+    private readonly EtcdFailoverClient _members;
+    private readonly LegacyRowMigration _migration;
     private readonly ByteString _commit;
     private readonly ByteString _head;
 
     /// <summary>Creates the log. The connection opens on first use.</summary>
     public EtcdLog(EtcdOptions options, TimeProvider time)
     {
-        _members = new EtcdMembers(options, time);
-        _earlier = new EarlierRows(_members, options.Prefix);
+        _members = new EtcdFailoverClient(options, time);
+        _migration = new LegacyRowMigration(_members, options.Prefix);
         (_commit, _head) = (ByteString.CopyFromUtf8(options.Prefix + "log/commit"), ByteString.CopyFromUtf8(options.Prefix + "log/head"));
     }
 
@@ -36,7 +36,7 @@ internal sealed class EtcdLog : ICommitLog
                 return new HeadRow(head.ModRevision, head.Value.Memory);
             }
 
-            if (!await _earlier.TryBeginLogAsync(_head, (head, record) => [Put(_commit, record), Put(_head, head)], cancellationToken))
+            if (!await _migration.TryBeginLogAsync(_head, (head, record) => [Put(_commit, record), Put(_head, head)], cancellationToken))
             {
                 return null;
             }
@@ -51,8 +51,8 @@ internal sealed class EtcdLog : ICommitLog
             Compare = { new Compare { Target = Compare.Types.CompareTarget.Mod, Key = _commit, ModRevision = expected } },
             Success = { Put(_commit, record), Put(_head, head) },
         };
-        var answer = await _members.AskAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: true, cancellationToken);
-        return answer.Succeeded ? answer.Header.Revision : null;
+        var response = await _members.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: true, cancellationToken);
+        return response.Succeeded ? response.Header.Revision : null;
     }
 
     /// <inheritdoc/>
@@ -65,7 +65,7 @@ internal sealed class EtcdLog : ICommitLog
         }
         catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.OutOfRange } error)
         {
-            return error.Status.Detail.Contains("compacted", StringComparison.Ordinal) ? throw new LogForgottenException() : null;
+            return error.Status.Detail.Contains("compacted", StringComparison.Ordinal) ? throw new LogCompactedException() : null;
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class EtcdLog : ICommitLog
         {
             if (response.Canceled)
             {
-                throw response.CompactRevision > 0 ? new LogForgottenException() : new RowStoreException(RowStoreFault.Unavailable, $"etcd: {response.CancelReason}");
+                throw response.CompactRevision > 0 ? new LogCompactedException() : new RowStoreException(RowStoreFault.Unavailable, $"etcd: {response.CancelReason}");
             }
 
             if (response.Events.Count > 0)
@@ -88,39 +88,39 @@ internal sealed class EtcdLog : ICommitLog
     }
 
     /// <inheritdoc/>
-    public async ValueTask<RowTransfer?> OpenEarlierRowsAsync(CancellationToken cancellationToken)
+    public async ValueTask<SnapshotTransfer?> OpenLegacyRowsAsync(CancellationToken cancellationToken)
     {
         try
         {
             var latest = await _members.RangeAsync(new RangeRequest { Key = _commit }, cancellationToken);
-            return latest.Kvs is [var commit, ..] && await FindAsync(commit.CreateRevision, cancellationToken) is { } first && RowRecord.IsFirst(first.Record.Span)
-                ? _earlier.Open(new LogPlace(first.Position, first.Number, RowRecord.HeadOf(first.Record.Span).ToArray()))
+            return latest.Kvs is [var commit, ..] && await FindAsync(commit.CreateRevision, cancellationToken) is { } first && RowRecord.IsPlaceholder(first.Record.Span)
+                ? _migration.Open(new ReplicaPosition(first.Position, first.Number, RowRecord.HeadOf(first.Record.Span).ToArray()))
                 : null;
         }
-        catch (LogForgottenException)
+        catch (LogCompactedException)
         {
             return null;
         }
     }
 
     /// <inheritdoc/>
-    public async ValueTask ForgetAsync(long position, CancellationToken cancellationToken)
+    public async ValueTask CompactAsync(long position, CancellationToken cancellationToken)
     {
-        await _earlier.RemoveAsync(cancellationToken);
+        await _migration.RemoveAsync(cancellationToken);
         try
         {
-            await _members.AskAsync(
+            await _members.SendAsync(
                 (invoker, options) => new KV.KVClient(invoker).CompactAsync(new CompactionRequest { Revision = position }, options), isCommit: false, cancellationToken);
         }
-        catch (RowStoreException e) when (e.Fault == RowStoreFault.Refused)
+        catch (RowStoreException e) when (e.Fault == RowStoreFault.Rejected)
         {
             // Another node has already compacted this revision.
         }
     }
 
     /// <inheritdoc/>
-    public async ValueTask<long> MeasureAsync(CancellationToken cancellationToken)
-        => (await _members.AskAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), isCommit: false, cancellationToken)).DbSizeInUse;
+    public async ValueTask<long> GetSizeAsync(CancellationToken cancellationToken)
+        => (await _members.SendAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), isCommit: false, cancellationToken)).DbSizeInUse;
 
     /// <inheritdoc/>
     public void Dispose() => _members.Dispose();

@@ -24,22 +24,22 @@ internal interface ICommitLog : IDisposable
     ValueTask<long?> TryAppendAsync(long expected, ReadOnlyMemory<byte> head, ReadOnlyMemory<byte> record, CancellationToken cancellationToken);
 
     /// <summary>Returns the commit at a position, or null if there is none.</summary>
-    /// <exception cref="LogForgottenException">The position has been compacted.</exception>
+    /// <exception cref="LogCompactedException">The position has been compacted.</exception>
     ValueTask<LogEntry?> FindAsync(long position, CancellationToken cancellationToken);
 
     /// <summary>Streams all existing and future commits after a position, in order and without gaps.</summary>
-    /// <exception cref="LogForgottenException">The position has been compacted.</exception>
+    /// <exception cref="LogCompactedException">The position has been compacted.</exception>
     IAsyncEnumerable<IReadOnlyList<LogEntry>> FollowAsync(long position, CancellationToken cancellationToken);
 
     /// <summary>Opens the legacy rows that the first commit represents. Returns null if there were none or that commit has been compacted.</summary>
-    ValueTask<RowTransfer?> OpenEarlierRowsAsync(CancellationToken cancellationToken) => ValueTask.FromResult<RowTransfer?>(null);
+    ValueTask<SnapshotTransfer?> OpenLegacyRowsAsync(CancellationToken cancellationToken) => ValueTask.FromResult<SnapshotTransfer?>(null);
 
     /// <summary>Compacts the log by discarding commits before a position.</summary>
-    ValueTask ForgetAsync(long position, CancellationToken cancellationToken);
+    ValueTask CompactAsync(long position, CancellationToken cancellationToken);
 
     /// <summary>Returns the approximate log size in bytes.</summary>
-    ValueTask<long> MeasureAsync(CancellationToken cancellationToken);
+    ValueTask<long> GetSizeAsync(CancellationToken cancellationToken);
 }
 
 /// <summary>The requested commit was discarded by log compaction.</summary>
-internal sealed class LogForgottenException() : Exception("The requested log position has been compacted.");
+internal sealed class LogCompactedException() : Exception("The requested log position has been compacted.");

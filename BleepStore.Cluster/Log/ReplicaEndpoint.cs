@@ -5,11 +5,11 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>Serves the status and snapshots of the local metadata replica to peers.</summary>
-internal sealed class ReplicaEndpoint(RowCopy replica)
+internal sealed class ReplicaEndpoint(MetadataReplica replica)
 {
     public async Task HandleAsync(HttpContext context)
     {
-        var status = replica.Describe();
+        var status = replica.GetStatus();
         context.Response.Headers[PeerProtocol.PositionHeader] = status.Synced.ToString(CultureInfo.InvariantCulture);
         context.Response.Headers[PeerProtocol.BytesHeader] = status.Bytes.ToString(CultureInfo.InvariantCulture);
         if (HttpMethods.IsHead(context.Request.Method))
@@ -27,7 +27,7 @@ internal sealed class ReplicaEndpoint(RowCopy replica)
         try
         {
             await using var snapshot = await file.OpenSnapshotAsync(context.RequestAborted);
-            await RowTransfer.SendAsync(snapshot, context.Response.Body, context.RequestAborted);
+            await SnapshotTransfer.SendAsync(snapshot, context.Response.Body, context.RequestAborted);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -11,19 +11,19 @@ internal sealed class ReplicatedRowStore : IRowStore
     private const int BytesPerBatch = 128 << 10;
     private const int BytesPerCommit = 8 << 20;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly ICommitLog _log;
-    private readonly LogTrimming? _trimming;
+    private readonly LogCompactor? _compactor;
     private readonly Lock _writing = new();
     private readonly RecordWriter _writer = new();
     private long _committed;
     private bool _isDisposed;
 
-    private ReplicatedRowStore(ICommitLog log, RowCopy copy, LogTrimming? trimming) => (_log, Copy, _trimming) = (log, copy, trimming);
+    private ReplicatedRowStore(ICommitLog log, MetadataReplica replica, LogCompactor? compactor) => (_log, Replica, _compactor) = (log, replica, compactor);
 
     /// <summary>The local replica.</summary>
-    public RowCopy Copy { get; }
+    public MetadataReplica Replica { get; }
 
     /// <inheritdoc/>
     public string Name => "etcd";
@@ -35,52 +35,52 @@ internal sealed class ReplicatedRowStore : IRowStore
     public bool HasSnapshots => true;
 
     /// <inheritdoc/>
-    public bool HasLastingSnapshots => true;
+    public bool HasLongLivedSnapshots => true;
 
     /// <inheritdoc/>
     public bool TellsOfCommits => true;
 
     /// <inheritdoc/>
     /// <remarks>Includes every commit made by this process.</remarks>
-    public IRowReader OwnCopy => new RowsSince(this, () => Volatile.Read(ref _committed));
+    public IRowReader LocalReplica => new RowsSince(this, () => Volatile.Read(ref _committed));
 
     /// <summary>Opens the store and starts following the log. The store takes ownership of the log.</summary>
     /// <param name="directory">The directory of the local replica.</param>
-    /// <param name="mostCommits">The number of commits to retain for an unavailable node. Null for a CLI command, which may run alongside the server.</param>
-    /// <param name="say">Receives replication errors.</param>
+    /// <param name="maxCommits">The number of commits to retain for an unavailable node. Null for a CLI command, which may run alongside the server.</param>
+    /// <param name="logMessage">Receives replication errors.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The store owns them.")]
-    public static ReplicatedRowStore Open(ICommitLog log, IOtherCopies others, string directory, int? mostCommits, TimeProvider time, Action<string> say)
+    public static ReplicatedRowStore Open(ICommitLog log, IPeerReplicas others, string directory, int? maxCommits, TimeProvider time, Action<string> logMessage)
     {
-        var copy = RowCopy.Start(log, others, directory, isServer: mostCommits is not null, time, say);
-        return new ReplicatedRowStore(log, copy, mostCommits is { } most ? LogTrimming.Start(log, copy, others, most, time) : null);
+        var replica = MetadataReplica.Start(log, others, directory, isServer: maxCommits is not null, time, logMessage);
+        return new ReplicatedRowStore(log, replica, maxCommits is { } most ? LogCompactor.Start(log, replica, others, most, time) : null);
     }
 
     /// <inheritdoc/>
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
     {
         var head = await _log.FindHeadAsync(cancellationToken);
-        return head is null && Copy.HasRows
+        return head is null && Replica.HasRows
             ? throw new RowStoreException(RowStoreFault.Unavailable, "The cluster log is empty, but this node has metadata. See bleepstore cluster recover.")
             : head;
     }
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
-        => await _log.FindHeadAsync(cancellationToken) is { } head ? await Copy.View.ReadAsync(keys, head.Version, cancellationToken) : new FoundRow[keys.Count];
+        => await _log.FindHeadAsync(cancellationToken) is { } head ? await Replica.View.ReadAsync(keys, head.Version, cancellationToken) : new FoundRow[keys.Count];
 
     /// <inheritdoc/>
     public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-        => await _log.FindHeadAsync(cancellationToken) is { } head ? await (await Copy.View.ReachAsync(head.Version, cancellationToken)).ScanAsync(from, to, limit, cancellationToken) : new RowPage([], HasMore: false);
+        => await _log.FindHeadAsync(cancellationToken) is { } head ? await (await Replica.View.WaitForFileAsync(head.Version, cancellationToken)).ScanAsync(from, to, limit, cancellationToken) : new RowPage([], HasMore: false);
 
     /// <inheritdoc/>
-    public ValueTask<HeadRow?> WaitForHeadAsync(long version, TimeSpan patience, CancellationToken cancellationToken) => Copy.View.WaitForHeadAsync(version, patience, cancellationToken);
+    public ValueTask<HeadRow?> WaitForHeadAsync(long version, TimeSpan timeout, CancellationToken cancellationToken) => Replica.View.WaitForHeadAsync(version, timeout, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask PrepareAsync(CancellationToken cancellationToken)
     {
-        while (Copy.View.File is null)
+        while (Replica.View.File is null)
         {
-            await Task.Delay(Look, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
     }
 
@@ -91,8 +91,8 @@ internal sealed class ReplicatedRowStore : IRowStore
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
     {
-        var head = await _log.FindHeadAsync(cancellationToken) ?? throw new RowStoreException(RowStoreFault.Refused, "The cluster has no metadata yet.");
-        return await (await Copy.View.ReachAsync(head.Version, cancellationToken)).OpenSnapshotAsync(cancellationToken);
+        var head = await _log.FindHeadAsync(cancellationToken) ?? throw new RowStoreException(RowStoreFault.Rejected, "The cluster has no metadata yet.");
+        return await (await Replica.View.WaitForFileAsync(head.Version, cancellationToken)).OpenSnapshotAsync(cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -121,27 +121,27 @@ internal sealed class ReplicatedRowStore : IRowStore
             return;
         }
 
-        if (_trimming is not null)
+        if (_compactor is not null)
         {
-            await _trimming.DisposeAsync();
+            await _compactor.DisposeAsync();
         }
 
-        await Copy.DisposeAsync();
+        await Replica.DisposeAsync();
         _log.Dispose();
     }
 
     /// <summary>Reads the local replica once it has reached a minimum log position.</summary>
     private sealed class RowsSince(ReplicatedRowStore store, Func<long> position) : IRowReader
     {
-        public bool IsNear => true;
+        public bool IsLocal => true;
 
-        public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => await (await store.Copy.View.ReachAsync(position(), cancellationToken)).ReadHeadAsync(cancellationToken);
+        public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => await (await store.Replica.View.WaitForFileAsync(position(), cancellationToken)).ReadHeadAsync(cancellationToken);
 
         public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
-            => store.Copy.View.ReadAsync(keys, position(), cancellationToken);
+            => store.Replica.View.ReadAsync(keys, position(), cancellationToken);
 
         public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-            => await (await store.Copy.View.ReachAsync(Math.Max(position(), store.Copy.View.Arrived), cancellationToken)).ScanAsync(from, to, limit, cancellationToken);
+            => await (await store.Replica.View.WaitForFileAsync(Math.Max(position(), store.Replica.View.ReceivedPosition), cancellationToken)).ScanAsync(from, to, limit, cancellationToken);
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

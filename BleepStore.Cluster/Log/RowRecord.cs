@@ -8,10 +8,10 @@ namespace BleepStore.Cluster.Log;
 /// <param name="Position">The commit's log position, or 0 if there is none.</param>
 /// <param name="Number">The consecutive commit number.</param>
 /// <param name="Head">The head after the commit.</param>
-internal sealed record LogPlace(long Position, long Number, ReadOnlyMemory<byte> Head)
+internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemory<byte> Head)
 {
     /// <summary>The state before the first commit.</summary>
-    public static readonly LogPlace None = new(0, 0, default);
+    public static readonly ReplicaPosition None = new(0, 0, default);
 }
 
 /// <summary>Encodes row changes for the commit log and for snapshot transfers.</summary>
@@ -25,7 +25,7 @@ internal static class RowRecord
     private const int DeletedKey = 4;
     private const int Position = 5;
     private const int Number = 6;
-    private const int StandsForRows = 7;
+    private const int Placeholder = 7;
 
     /// <summary>Encodes a commit.</summary>
     public static byte[] Encode(RecordWriter writer, ReadOnlySpan<byte> head, IEnumerable<KeyValuePair<RowKey, RowChange>> changes)
@@ -49,11 +49,11 @@ internal static class RowRecord
     }
 
     /// <summary>Encodes a placeholder commit that starts a log from rows stored elsewhere.</summary>
-    public static byte[] EncodeFirst(RecordWriter writer, ReadOnlySpan<byte> head)
+    public static byte[] EncodePlaceholder(RecordWriter writer, ReadOnlySpan<byte> head)
     {
         writer.Begin();
         writer.Bytes(Head, head);
-        writer.Flag(StandsForRows, value: true);
+        writer.Flag(Placeholder, value: true);
         return writer.Written.ToArray();
     }
 
@@ -71,39 +71,39 @@ internal static class RowRecord
     }
 
     /// <summary>Encodes a replica's log position.</summary>
-    public static ReadOnlySpan<byte> Encode(RecordWriter writer, LogPlace place)
+    public static ReadOnlySpan<byte> Encode(RecordWriter writer, ReplicaPosition applied)
     {
         writer.Begin();
-        writer.Bytes(Head, place.Head.Span);
-        writer.Number(Position, place.Position);
-        writer.Number(Number, place.Number);
+        writer.Bytes(Head, applied.Head.Span);
+        writer.Number(Position, applied.Position);
+        writer.Number(Number, applied.Number);
         return writer.Written;
     }
 
-    public static LogPlace DecodePlace(ReadOnlySpan<byte> record)
+    public static ReplicaPosition DecodePosition(ReadOnlySpan<byte> record)
     {
-        var place = LogPlace.None;
+        var applied = ReplicaPosition.None;
         var reader = RecordReader.Open(record);
         while (reader.Next(out var field))
         {
             switch (field)
             {
-                case Head: place = place with { Head = reader.Bytes().ToArray() }; break;
-                case Position: place = place with { Position = reader.Number() }; break;
-                case Number: place = place with { Number = reader.Number() }; break;
+                case Head: applied = applied with { Head = reader.Bytes().ToArray() }; break;
+                case Position: applied = applied with { Position = reader.Number() }; break;
+                case Number: applied = applied with { Number = reader.Number() }; break;
             }
         }
 
-        return place;
+        return applied;
     }
 
-    /// <summary>Returns true for a record written by <see cref="EncodeFirst"/>.</summary>
-    public static bool IsFirst(ReadOnlySpan<byte> record)
+    /// <summary>Returns true for a record written by <see cref="EncodePlaceholder"/>.</summary>
+    public static bool IsPlaceholder(ReadOnlySpan<byte> record)
     {
         var reader = RecordReader.Open(record);
         while (reader.Next(out var field))
         {
-            if (field == StandsForRows)
+            if (field == Placeholder)
             {
                 return true;
             }
@@ -120,8 +120,8 @@ internal static class RowRecord
     }
 
     /// <summary>Merges a record's changes into earlier ones. The later change to a key wins.</summary>
-    /// <exception cref="LogForgottenException">The record is a placeholder, so the replica needs a snapshot.</exception>
-    public static void Gather(ReadOnlyMemory<byte> record, Dictionary<RowKey, ReadOnlyMemory<byte>?> changes)
+    /// <exception cref="LogCompactedException">The record is a placeholder, so the replica needs a snapshot.</exception>
+    public static void Merge(ReadOnlyMemory<byte> record, Dictionary<RowKey, ReadOnlyMemory<byte>?> changes)
     {
         var value = ReadOnlyMemory<byte>.Empty;
         var reader = RecordReader.Open(record.Span);
@@ -137,8 +137,8 @@ internal static class RowRecord
                     changes[new RowKey(reader.Bytes().ToArray())] = value;
                     value = ReadOnlyMemory<byte>.Empty;
                     break;
-                case StandsForRows:
-                    throw new LogForgottenException();
+                case Placeholder:
+                    throw new LogCompactedException();
                 case DeletedKey:
                     changes[new RowKey(reader.Bytes().ToArray())] = null;
                     break;

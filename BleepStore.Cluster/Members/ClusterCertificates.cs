@@ -89,7 +89,7 @@ public sealed class ClusterCertificates : IDisposable
         string Write(string name, string text)
         {
             var path = Path.Join(directory, name);
-            using var file = DirectoryLock.CreatePrivate(path, FileShare.None);
+            using var file = MetadataFiles.CreatePrivate(path, FileShare.None);
             file.Write(Encoding.ASCII.GetBytes(text));
             return path;
         }

@@ -10,25 +10,25 @@ namespace BleepStore.Cluster.Peers;
 /// <summary>A client for another node's peer API. After a failure, requests fail fast for a short cooldown.</summary>
 internal sealed class PeerClient : IDisposable
 {
-    private static readonly TimeSpan Absence = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FailureCooldown = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
 
     // The minimum network or disk throughput assumed when calculating upload timeouts.
     private const double BytesPerSecond = 1 << 20;
 
     private readonly HttpClient _http;
     private readonly TimeProvider _time;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
     private long _failedAt;
 
     /// <summary>Creates the client. The connection opens on first use.</summary>
-    /// <param name="patience">The response timeout, or null for the default.</param>
+    /// <param name="timeout">The response timeout, or null for the default.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The client disposes it.")]
-    public PeerClient(ClusterPeer peer, ClusterCertificates certificates, TimeProvider time, TimeSpan? patience = null)
+    public PeerClient(ClusterPeer peer, ClusterCertificates certificates, TimeProvider time, TimeSpan? timeout = null)
     {
         Peer = peer;
-        (_time, _patience) = (time, patience ?? AnswerTimeout);
+        (_time, _timeout) = (time, timeout ?? ResponseTimeout);
         _http = new HttpClient(new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, SslOptions = certificates.ClientOptions })
         {
             BaseAddress = peer.Blobs,
@@ -47,48 +47,48 @@ internal sealed class PeerClient : IDisposable
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, PeerProtocol.PathOf(blob, 0, blob.Length)) { Content = new StreamContent(content) };
         request.Content.Headers.ContentLength = blob.Length;
-        using var answer = await SendAsync(request, cancellationToken);
-        answer.EnsureSuccessStatusCode();
+        using var response = await SendAsync(request, cancellationToken);
+        response.EnsureSuccessStatusCode();
     }
 
     /// <summary>Opens a blob range, or returns null if the peer has no replica. The peer verifies checksums before sending.</summary>
-    /// <param name="isLastHope">True to ignore the cooldown after a recent failure.</param>
-    public async Task<Stream?> OpenAsync(StoredBlob blob, long offset, long length, bool isLastHope, CancellationToken cancellationToken)
+    /// <param name="ignoreCooldown">True to ignore the cooldown after a recent failure.</param>
+    public async Task<Stream?> OpenAsync(StoredBlob blob, long offset, long length, bool ignoreCooldown, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.PathOf(blob, offset, length));
-        var answer = await SendAsync(request, cancellationToken, isLastHope);
-        if (answer.StatusCode == HttpStatusCode.NotFound)
+        var response = await SendAsync(request, cancellationToken, ignoreCooldown);
+        if (response.StatusCode == HttpStatusCode.NotFound)
         {
-            answer.Dispose();
+            response.Dispose();
             return null;
         }
 
-        answer.EnsureSuccessStatusCode();
-        return await ReadAsync(answer, cancellationToken);
+        response.EnsureSuccessStatusCode();
+        return await ReadAsync(response, cancellationToken);
     }
 
     /// <summary>Returns a blob's length, or null if the peer has no replica.</summary>
     public async Task<long?> FindLengthAsync(BlobId id, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Head, $"{PeerProtocol.Blobs}/{id}");
-        using var answer = await SendAsync(request, cancellationToken);
-        return answer.Headers.TryGetValues(PeerProtocol.LengthHeader, out var values) ? long.Parse(values.First(), CultureInfo.InvariantCulture) : null;
+        using var response = await SendAsync(request, cancellationToken);
+        return response.Headers.TryGetValues(PeerProtocol.LengthHeader, out var values) ? long.Parse(values.First(), CultureInfo.InvariantCulture) : null;
     }
 
     public async Task DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Delete, PeerProtocol.PathOf(blob, 0, 0));
-        using var answer = await SendAsync(request, cancellationToken);
-        answer.EnsureSuccessStatusCode();
+        using var response = await SendAsync(request, cancellationToken);
+        response.EnsureSuccessStatusCode();
     }
 
     /// <summary>Lists all blobs on the peer.</summary>
     public async IAsyncEnumerable<StoredBlob> ListAsync(string backend, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.Blobs);
-        using var answer = await SendAsync(request, cancellationToken);
-        answer.EnsureSuccessStatusCode();
-        using var reader = new StreamReader(await ReadAsync(answer, cancellationToken));
+        using var response = await SendAsync(request, cancellationToken);
+        response.EnsureSuccessStatusCode();
+        using var reader = new StreamReader(await ReadAsync(response, cancellationToken));
         while (await reader.ReadLineAsync(cancellationToken) is { } line)
         {
             yield return PeerProtocol.Read(line, backend);
@@ -100,77 +100,77 @@ internal sealed class PeerClient : IDisposable
     public async Task<Stream?> OpenRowsAsync(long position, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"{PeerProtocol.Rows}?after={position}"));
-        var answer = await SendAsync(request, cancellationToken, isLastHope: true);
-        if (answer.StatusCode == HttpStatusCode.NotFound)
+        var response = await SendAsync(request, cancellationToken, ignoreCooldown: true);
+        if (response.StatusCode == HttpStatusCode.NotFound)
         {
-            answer.Dispose();
+            response.Dispose();
             return null;
         }
 
-        answer.EnsureSuccessStatusCode();
-        return await ReadAsync(answer, cancellationToken);
+        response.EnsureSuccessStatusCode();
+        return await ReadAsync(response, cancellationToken);
     }
 
     /// <summary>Returns the status of the peer's metadata replica.</summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
-    public async Task<MachineRows> FindRowsAsync(CancellationToken cancellationToken)
+    public async Task<ReplicaStatus> GetReplicaStatusAsync(CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Head, PeerProtocol.Rows);
-        using var answer = await SendAsync(request, cancellationToken);
-        return new MachineRows(NumberIn(answer, PeerProtocol.PositionHeader), NumberIn(answer, PeerProtocol.BytesHeader));
+        using var response = await SendAsync(request, cancellationToken);
+        return new ReplicaStatus(ReadInt64Header(response, PeerProtocol.PositionHeader), ReadInt64Header(response, PeerProtocol.BytesHeader));
     }
 
     /// <summary>Returns the peer's identity and whether it has ever belonged to a cluster.</summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
-    public async Task<MachineState> FindStateAsync(CancellationToken cancellationToken)
+    public async Task<NodeState> GetStateAsync(CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.State);
-        using var answer = await SendAsync(request, cancellationToken);
-        answer.EnsureSuccessStatusCode();
+        using var response = await SendAsync(request, cancellationToken);
+        response.EnsureSuccessStatusCode();
         // Older releases do not send their identity.
-        var peer = answer.Headers.TryGetValues(PeerProtocol.MachineHeader, out var values) ? PeerProtocol.ReadPeer(values.First()) : null;
-        return new MachineState(peer ?? Peer, await answer.Content.ReadAsStringAsync(cancellationToken) == PeerProtocol.IsNew);
+        var peer = response.Headers.TryGetValues(PeerProtocol.NodeHeader, out var values) ? PeerProtocol.ReadPeer(values.First()) : null;
+        return new NodeState(peer ?? Peer, await response.Content.ReadAsStringAsync(cancellationToken) == PeerProtocol.IsNew);
     }
 
     /// <summary>Requests a repair, and returns the number of the pass that will cover all current blobs.</summary>
     /// <param name="leaving">The ID of a node being removed, or an empty string.</param>
-    public Task<long> AskToRepairAsync(string leaving, CancellationToken cancellationToken)
-        => AskForPassAsync(HttpMethod.Post, leaving.Length == 0 ? PeerProtocol.Repair : $"{PeerProtocol.Repair}?leaving={Uri.EscapeDataString(leaving)}", cancellationToken);
+    public Task<long> RequestRepairAsync(string leaving, CancellationToken cancellationToken)
+        => SendRepairRequestAsync(HttpMethod.Post, leaving.Length == 0 ? PeerProtocol.Repair : $"{PeerProtocol.Repair}?leaving={Uri.EscapeDataString(leaving)}", cancellationToken);
 
     /// <summary>Returns the number of the last repair pass that ended with no blobs missing.</summary>
-    public Task<long> FindPassesDoneAsync(CancellationToken cancellationToken) => AskForPassAsync(HttpMethod.Get, PeerProtocol.Repair, cancellationToken);
+    public Task<long> GetCompletedPassAsync(CancellationToken cancellationToken) => SendRepairRequestAsync(HttpMethod.Get, PeerProtocol.Repair, cancellationToken);
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    private static long NumberIn(HttpResponseMessage answer, string header)
-        => answer.Headers.TryGetValues(header, out var values) ? long.Parse(values.First(), CultureInfo.InvariantCulture) : 0;
+    private static long ReadInt64Header(HttpResponseMessage response, string header)
+        => response.Headers.TryGetValues(header, out var values) ? long.Parse(values.First(), CultureInfo.InvariantCulture) : 0;
 
-    private async Task<PeerStream> ReadAsync(HttpResponseMessage answer, CancellationToken cancellationToken)
-        => new(await answer.Content.ReadAsStreamAsync(cancellationToken), Peer.Id, _patience);
+    private async Task<PeerStream> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+        => new(await response.Content.ReadAsStreamAsync(cancellationToken), Peer.Id, _timeout);
 
-    private async Task<long> AskForPassAsync(HttpMethod method, string path, CancellationToken cancellationToken)
+    private async Task<long> SendRepairRequestAsync(HttpMethod method, string path, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(method, path);
-        using var answer = await SendAsync(request, cancellationToken);
-        answer.EnsureSuccessStatusCode();
-        return NumberIn(answer, PeerProtocol.PassHeader);
+        using var response = await SendAsync(request, cancellationToken);
+        response.EnsureSuccessStatusCode();
+        return ReadInt64Header(response, PeerProtocol.PassHeader);
     }
 
-    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken, bool isLastHope = false)
+    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken, bool ignoreCooldown = false)
     {
-        if (!isLastHope && Interlocked.Read(ref _failedAt) is var failed and not 0 && _time.GetElapsedTime(failed) < Absence)
+        if (!ignoreCooldown && Interlocked.Read(ref _failedAt) is var failed and not 0 && _time.GetElapsedTime(failed) < FailureCooldown)
         {
             throw new HttpRequestException($"Node {Peer.Id} failed to respond to a recent request.");
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(_patience + TimeSpan.FromSeconds((request.Content?.Headers.ContentLength ?? 0) / BytesPerSecond));
+        limit.CancelAfter(_timeout + TimeSpan.FromSeconds((request.Content?.Headers.ContentLength ?? 0) / BytesPerSecond));
         try
         {
-            var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+            var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit.Token);
             Interlocked.Exchange(ref _failedAt, 0);
-            return answer;
+            return response;
         }
         catch (Exception e) when (e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {

@@ -12,7 +12,7 @@ internal static class PeerProtocol
     public const string State = "/state";
 
     /// <summary>The node's ID and address.</summary>
-    public const string MachineHeader = "x-bleepstore-machine";
+    public const string NodeHeader = "x-bleepstore-machine";
 
     public const string IsNew = "new";
 
@@ -60,9 +60,9 @@ internal static class PeerProtocol
 /// <summary>The status of a node's metadata replica.</summary>
 /// <param name="Synced">The last durable log position, or 0.</param>
 /// <param name="Bytes">The size of the replica file.</param>
-internal readonly record struct MachineRows(long Synced, long Bytes);
+internal readonly record struct ReplicaStatus(long Synced, long Bytes);
 
 /// <summary>A node's response to a state request.</summary>
 /// <param name="Peer">The node's identity.</param>
 /// <param name="IsNew">True if the node has never belonged to a cluster.</param>
-internal sealed record MachineState(ClusterPeer Peer, bool IsNew);
+internal sealed record NodeState(ClusterPeer Peer, bool IsNew);

@@ -82,7 +82,7 @@ internal sealed class PeerServer : IAsyncDisposable
 
     private Task WriteStateAsync(HttpContext context)
     {
-        context.Response.Headers[PeerProtocol.MachineHeader] = _self;
+        context.Response.Headers[PeerProtocol.NodeHeader] = _self;
         return context.Response.WriteAsync(_isNew() ? PeerProtocol.IsNew : "member", Encoding.ASCII, context.RequestAborted);
     }
 }

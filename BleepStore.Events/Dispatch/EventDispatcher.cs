@@ -83,7 +83,7 @@ public sealed class EventDispatcher : IAsyncDisposable
                 IsFull = _context.Settings.OnFull == FullOutbox.Block && excess >= 0;
                 if (excess > 0 && _context.Settings.OnFull != FullOutbox.Block)
                 {
-                    await DisplaceAsync((int)Math.Min(excess, RowsPerCommand), cancellationToken);
+                    await EvictOldestAsync((int)Math.Min(excess, RowsPerCommand), cancellationToken);
                     continue;
                 }
             }
@@ -100,7 +100,7 @@ public sealed class EventDispatcher : IAsyncDisposable
         }
     }
 
-    private async Task DisplaceAsync(int count, CancellationToken cancellationToken)
+    private async Task EvictOldestAsync(int count, CancellationToken cancellationToken)
     {
         var oldest = (await _context.Metadata.ReadOutboxAsync(0, count, cancellationToken)).Take(count).ToList();
         var now = _context.Time.GetUtcNow();

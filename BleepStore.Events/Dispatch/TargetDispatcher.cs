@@ -12,13 +12,13 @@ namespace BleepStore.Events.Dispatch;
 internal sealed class TargetDispatcher : IAsyncDisposable
 {
     private const int PageSize = 500;
-    private const int MostOnTheirWay = 1024;
+    private const int MaxInFlight = 1024;
     private const int LaneCount = 1024;
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     // Wait briefly to batch events. Processing each one separately would cost more than the write that produced it.
-    private static readonly TimeSpan GatherTime = TimeSpan.FromMilliseconds(25);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
 
     private readonly EventTarget _target;
     private readonly IMetadataStore _metadata;
@@ -26,31 +26,31 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     private readonly DispatchSettings _settings;
     private readonly IDispatchObserver _observer;
     private readonly TimeProvider _time;
-    private readonly Func<string, bool> _takes;
-    private readonly Outcomes _outcomes;
+    private readonly Func<string, bool> _matchesTarget;
+    private readonly DeliveryTracker _tracker;
     private readonly Task[] _lanes = [.. Enumerable.Repeat(Task.CompletedTask, LaneCount)];
-    private readonly SemaphoreSlim _room = new(MostOnTheirWay);
-    private readonly SemaphoreSlim _news = new(0);
+    private readonly SemaphoreSlim _slots = new(MaxInFlight);
+    private readonly SemaphoreSlim _signal = new(0);
     private readonly SemaphoreSlim _probe = new(1);
     private long _position;
     private int _failures;
 
     /// <summary>Creates the dispatcher. Call <see cref="RunAsync"/> to start delivery.</summary>
-    /// <param name="takes">Returns whether an outbox row's target name belongs to this dispatcher.</param>
-    public TargetDispatcher(EventTarget target, Func<string, bool> takes, DispatchContext dispatch)
+    /// <param name="matchesTarget">Returns whether an outbox row's target name belongs to this dispatcher.</param>
+    public TargetDispatcher(EventTarget target, Func<string, bool> matchesTarget, DispatchContext dispatch)
     {
         _target = target;
-        _takes = takes;
+        _matchesTarget = matchesTarget;
         (_metadata, _formatter, _settings, _observer, _time) = dispatch;
-        _outcomes = new Outcomes(target.Name, dispatch);
+        _tracker = new DeliveryTracker(target.Name, dispatch);
     }
 
     /// <summary>Signals that new events may be available.</summary>
     public void Wake()
     {
-        if (_news.CurrentCount == 0)
+        if (_signal.CurrentCount == 0)
         {
-            _news.Release();
+            _signal.Release();
         }
     }
 
@@ -64,14 +64,14 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     /// <summary>Delivers events until canceled. Unacknowledged events stay in the outbox.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var recording = _outcomes.RecordAsync(cancellationToken);
+        var recording = _tracker.RecordAsync(cancellationToken);
         while (!cancellationToken.IsCancellationRequested)
         {
             try
             {
-                if (!await TakePageAsync(cancellationToken))
+                if (!await DispatchPageAsync(cancellationToken))
                 {
-                    await WaitForNewsAsync(cancellationToken);
+                    await WaitForEventsAsync(cancellationToken);
                 }
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -81,7 +81,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             catch (Exception e)
             {
                 _observer.Failed(_target.Name, e);
-                await Task.Delay(LookInterval, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(PollInterval, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -92,31 +92,31 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _target.Sink.DisposeAsync();
-        _room.Dispose();
-        _news.Dispose();
+        _slots.Dispose();
+        _signal.Dispose();
         _probe.Dispose();
-        _outcomes.Dispose();
+        _tracker.Dispose();
     }
 
-    private async Task WaitForNewsAsync(CancellationToken cancellationToken)
+    private async Task WaitForEventsAsync(CancellationToken cancellationToken)
     {
         do
         {
-            await _news.WaitAsync(LookInterval, cancellationToken);
+            await _signal.WaitAsync(PollInterval, cancellationToken);
         }
         while (!_target.IsTold() && Volatile.Read(ref _position) >= 0);
-        await Task.Delay(GatherTime, _time, cancellationToken);
+        await Task.Delay(BatchDelay, _time, cancellationToken);
     }
 
     /// <summary>Starts delivering this target's events from the next outbox page. Returns whether more pages may follow.</summary>
-    private async Task<bool> TakePageAsync(CancellationToken cancellationToken)
+    private async Task<bool> DispatchPageAsync(CancellationToken cancellationToken)
     {
         Interlocked.CompareExchange(ref _position, 0, -1);
         var position = Volatile.Read(ref _position);
         var page = await _metadata.ReadOutboxAsync(position, PageSize, cancellationToken);
-        foreach (var delivery in Group(page.Where(row => _takes(row.Target) && _outcomes.Begin(row))))
+        foreach (var delivery in Group(page.Where(row => _matchesTarget(row.Target) && _tracker.TryTrack(row))))
         {
-            await _room.WaitAsync(cancellationToken);
+            await _slots.WaitAsync(cancellationToken);
             Start(delivery, cancellationToken);
         }
 
@@ -128,17 +128,17 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     /// <summary>Groups rows into messages. Each row is one message, except that a native batch delete event combines all its rows.</summary>
     private static IEnumerable<ImmutableArray<OutboxEvent>> Group(IEnumerable<OutboxEvent> rows)
     {
-        var many = ImmutableArray.CreateBuilder<OutboxEvent>();
+        var batch = ImmutableArray.CreateBuilder<OutboxEvent>();
         foreach (var row in rows)
         {
-            if (many.Count > 0 && many[^1].Sequence != row.Sequence)
+            if (batch.Count > 0 && batch[^1].Sequence != row.Sequence)
             {
-                yield return many.DrainToImmutable();
+                yield return batch.DrainToImmutable();
             }
 
             if (row.Intent.Type == EventTypes.ObjectsDeleted && EventRoute.Parse(row.Target).ConfigurationId is null)
             {
-                many.Add(row);
+                batch.Add(row);
             }
             else
             {
@@ -146,25 +146,25 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             }
         }
 
-        if (many.Count > 0)
+        if (batch.Count > 0)
         {
-            yield return many.DrainToImmutable();
+            yield return batch.DrainToImmutable();
         }
     }
 
     private void Start(ImmutableArray<OutboxEvent> rows, CancellationToken cancellationToken)
     {
         var lanes = rows.Select(row => (int)((uint)HashCode.Combine(row.Bucket, row.Key) % LaneCount)).Distinct().ToList();
-        var before = lanes.Count == 1 ? _lanes[lanes[0]] : Task.WhenAll(lanes.Select(lane => _lanes[lane]));
-        var sending = SendAfterAsync(before, rows, cancellationToken);
+        var previous = lanes.Count == 1 ? _lanes[lanes[0]] : Task.WhenAll(lanes.Select(lane => _lanes[lane]));
+        var sending = SendAfterAsync(previous, rows, cancellationToken);
         lanes.ForEach(lane => _lanes[lane] = sending);
     }
 
-    private async Task SendAfterAsync(Task before, ImmutableArray<OutboxEvent> rows, CancellationToken cancellationToken)
+    private async Task SendAfterAsync(Task previous, ImmutableArray<OutboxEvent> rows, CancellationToken cancellationToken)
     {
         try
         {
-            await before;
+            await previous;
             await SendAsync(rows, cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -173,7 +173,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         }
         finally
         {
-            _room.Release();
+            _slots.Release();
         }
     }
 
@@ -187,7 +187,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
                 if (await TryPublishAsync(_formatter.Format(rows), cancellationToken))
                 {
                     _observer.Delivered(_target.Name, _time.GetUtcNow() - rows[0].Intent.Time);
-                    _outcomes.Acknowledge(rows);
+                    _tracker.Acknowledge(rows);
                     return;
                 }
 
@@ -207,7 +207,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             _observer.Refused(_target.Name, rows[0].Id, reason, isLast);
             if (isLast)
             {
-                _outcomes.GiveUp(rows, reason, attempt);
+                _tracker.MoveToDeadLetters(rows, reason, attempt);
                 return;
             }
 
@@ -274,7 +274,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     private static TimeSpan DelayAfter(int attempt, TimeSpan first)
     {
         // A zero delay would never grow, and retries against an unavailable target would spin.
-        var longest = Math.Min(Math.Max(1, first.TotalMilliseconds) * Math.Pow(2, Math.Min(attempt - 1, 20)), LongestPause.TotalMilliseconds);
+        var longest = Math.Min(Math.Max(1, first.TotalMilliseconds) * Math.Pow(2, Math.Min(attempt - 1, 20)), MaxRetryDelay.TotalMilliseconds);
         return TimeSpan.FromMilliseconds(longest * (0.75 + (0.25 * (System.Security.Cryptography.RandomNumberGenerator.GetInt32(1000) / 1000.0))));
     }
 }

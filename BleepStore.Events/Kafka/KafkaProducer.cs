@@ -6,11 +6,11 @@ namespace BleepStore.Events.Kafka;
 internal sealed class KafkaProducer : IAsyncDisposable
 {
     private readonly IProducer<string, byte[]> _producer;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
 
-    public KafkaProducer(ProducerConfig config, TimeSpan patience)
+    public KafkaProducer(ProducerConfig config, TimeSpan timeout)
     {
-        _patience = patience;
+        _timeout = timeout;
         _producer = new ProducerBuilder<string, byte[]>(config)
             .SetLogHandler((_, _) => { })
             .SetErrorHandler((_, error) => LastError = error.Code == ErrorCode.Local_AllBrokersDown ? LastError ?? error : error)
@@ -21,12 +21,12 @@ internal sealed class KafkaProducer : IAsyncDisposable
     public Error? LastError { get; private set; }
 
     public Task<DeliveryResult<string, byte[]>> ProduceAsync(string topic, Message<string, byte[]> message, CancellationToken cancellationToken)
-        => _producer.ProduceAsync(topic, message, cancellationToken).WaitAsync(2 * _patience, cancellationToken);
+        => _producer.ProduceAsync(topic, message, cancellationToken).WaitAsync(2 * _timeout, cancellationToken);
 
     // Flush first, because pending deliveries would never complete after disposal.
     public async ValueTask DisposeAsync() => await Task.Run(() =>
     {
-        _producer.Flush(_patience);
+        _producer.Flush(_timeout);
         _producer.Dispose();
     });
 }

@@ -18,7 +18,7 @@ internal sealed class KafkaSink : IEventSink
 
     public KafkaSink(SinkSettings settings)
     {
-        var patience = (int)SinkConventions.Patience.TotalMilliseconds;
+        var timeoutMs = (int)SinkConventions.RequestTimeout.TotalMilliseconds;
         _broker = "Kafka at " + settings.Get("brokers");
         _topic = settings.Get("topic");
         _topicPrefix = settings["topic_prefix"];
@@ -30,14 +30,14 @@ internal sealed class KafkaSink : IEventSink
             EnableIdempotence = true,
             CompressionType = CompressionType.Lz4,
             MessageMaxBytes = MaxMessageBytes,
-            MessageTimeoutMs = patience,
-            RequestTimeoutMs = patience,
+            MessageTimeoutMs = timeoutMs,
+            RequestTimeoutMs = timeoutMs,
             ReconnectBackoffMaxMs = 1000,
-            TopicMetadataPropagationMaxMs = patience / 2,
+            TopicMetadataPropagationMaxMs = timeoutMs / 2,
         };
-        Secure(config, settings);
+        ConfigureSecurity(config, settings);
         _connection = new BrokerConnection<KafkaProducer>(
-            _ => Task.FromResult(new KafkaProducer(config, SinkConventions.Patience)), _ => true, e => SinkConventions.Unavailable(_broker, SinkConventions.CauseOf(e), e));
+            _ => Task.FromResult(new KafkaProducer(config, SinkConventions.RequestTimeout)), _ => true, e => SinkConventions.Unavailable(_broker, SinkConventions.CauseOf(e), e));
     }
 
     public async Task PublishAsync(EventMessage message, CancellationToken cancellationToken)
@@ -48,29 +48,29 @@ internal sealed class KafkaSink : IEventSink
             producer = await _connection.GetAsync(cancellationToken);
             await producer.ProduceAsync(TopicOf(message), ToMessage(message), cancellationToken);
         }
-        catch (ProduceException<string, byte[]> e) when (IsAbout(e.Error.Code))
+        catch (ProduceException<string, byte[]> e) when (IsMessageSpecific(e.Error.Code))
         {
-            throw SinkConventions.Refused(_broker, e.Error.Reason, e);
+            throw SinkConventions.Rejected(_broker, e.Error.Reason, e);
         }
         catch (Exception e) when (e is KafkaException or TimeoutException)
         {
             var error = (e as KafkaException)?.Error;
-            var isLate = error is { Code: ErrorCode.Local_MsgTimedOut };
-            if (producer is not null && !isLate)
+            var isTimeout = error is { Code: ErrorCode.Local_MsgTimedOut };
+            if (producer is not null && !isTimeout)
             {
                 // After an error, the idempotent producer's sequence number may be permanently wrong:
                 // https://github.com/confluentinc/confluent-kafka-dotnet/issues/2519
                 _connection.Discard(producer);
             }
 
-            var cause = error is null || isLate ? producer?.LastError?.Reason ?? SinkConventions.CauseOf(e) : error.Reason;
+            var cause = error is null || isTimeout ? producer?.LastError?.Reason ?? SinkConventions.CauseOf(e) : error.Reason;
             throw SinkConventions.Unavailable(_broker, cause, e);
         }
     }
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
-    private static void Secure(ProducerConfig config, SinkSettings settings)
+    private static void ConfigureSecurity(ProducerConfig config, SinkSettings settings)
     {
         var hasTls = settings.IsOn("tls");
         if (settings["username"] is { } username)
@@ -107,7 +107,7 @@ internal sealed class KafkaSink : IEventSink
     };
 
     // With one topic per event type, a missing or unauthorized topic affects only some messages.
-    private bool IsAbout(ErrorCode code) => code switch
+    private bool IsMessageSpecific(ErrorCode code) => code switch
     {
         ErrorCode.MsgSizeTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidMsg or ErrorCode.InvalidRecord => true,
         ErrorCode.UnknownTopicOrPart or ErrorCode.Local_UnknownTopic or ErrorCode.TopicException or ErrorCode.TopicAuthorizationFailed => _topicPrefix is not null,

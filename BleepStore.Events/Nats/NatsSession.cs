@@ -24,7 +24,7 @@ internal sealed class NatsSession : IAsyncDisposable
     public async Task<PubAckResponse> PublishAsync(string subject, EventMessage message, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _broken.Token);
-        end.CancelAfter(SinkConventions.PatienceWithConfirmations);
+        end.CancelAfter(SinkConventions.ConfirmationTimeout);
         return await _streams.PublishAsync(
             subject,
             message.Body,

@@ -24,8 +24,8 @@ internal sealed class NatsSink : IEventSink
         {
             Url = settings.Get("url"),
             Name = "bleepstore",
-            ConnectTimeout = SinkConventions.Patience,
-            RequestTimeout = SinkConventions.PatienceWithConfirmations,
+            ConnectTimeout = SinkConventions.RequestTimeout,
+            RequestTimeout = SinkConventions.ConfirmationTimeout,
         };
         if (settings["credentials_file"] is { } file)
         {
@@ -42,17 +42,17 @@ internal sealed class NatsSink : IEventSink
         try
         {
             session = await _connection.GetAsync(cancellationToken);
-            var answer = await session.PublishAsync($"{_prefix}.{SinkConventions.RouteOf(message)}", message, cancellationToken);
-            if (answer.Error is { } error)
+            var ack = await session.PublishAsync($"{_prefix}.{SinkConventions.RouteOf(message)}", message, cancellationToken);
+            if (ack.Error is { } error)
             {
                 throw error.ErrCode == MessageTooLarge
-                    ? SinkConventions.Refused(_broker, error.Description ?? "the message is too large")
+                    ? SinkConventions.Rejected(_broker, error.Description ?? "the message is too large")
                     : new NatsJSApiException(error);
             }
         }
         catch (NatsPayloadTooLargeException e)
         {
-            throw SinkConventions.Refused(_broker, e.Message, e);
+            throw SinkConventions.Rejected(_broker, e.Message, e);
         }
         catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException && !cancellationToken.IsCancellationRequested)
         {

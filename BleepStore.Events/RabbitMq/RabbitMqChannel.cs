@@ -14,12 +14,12 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
         Channel = channel;
         connection.ConnectionBlockedAsync += (_, blocked) =>
         {
-            BlockedBecause = blocked.Reason;
+            BlockedReason = blocked.Reason;
             return Task.CompletedTask;
         };
         connection.ConnectionUnblockedAsync += (_, _) =>
         {
-            BlockedBecause = null;
+            BlockedReason = null;
             return Task.CompletedTask;
         };
     }
@@ -28,7 +28,7 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
     public IChannel Channel { get; }
 
     /// <summary>The reason the broker is blocking publishers, such as a memory or disk alarm; otherwise null.</summary>
-    public string? BlockedBecause { get; private set; }
+    public string? BlockedReason { get; private set; }
 
     /// <summary>Connects and declares the exchange and queue if they do not exist. Existing declarations are left unchanged.</summary>
     /// <param name="queue">A queue that gets all events, or null.</param>
@@ -76,8 +76,8 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
     {
         try
         {
-            await using var asking = await connection.CreateChannelAsync(cancellationToken: cancellationToken);
-            await find(asking);
+            await using var probe = await connection.CreateChannelAsync(cancellationToken: cancellationToken);
+            await find(probe);
         }
         catch (OperationInterruptedException e) when (e.ShutdownReason?.ReplyCode == Constants.NotFound)
         {

@@ -24,10 +24,10 @@ internal sealed partial class RabbitMqSink : IEventSink
 
             // After a disconnect, the next publish reconnects and redeclares the exchange and queue.
             AutomaticRecoveryEnabled = false,
-            RequestedConnectionTimeout = SinkConventions.Patience,
-            HandshakeContinuationTimeout = SinkConventions.Patience,
-            ContinuationTimeout = SinkConventions.Patience,
-            RequestedHeartbeat = SinkConventions.Patience,
+            RequestedConnectionTimeout = SinkConventions.RequestTimeout,
+            HandshakeContinuationTimeout = SinkConventions.RequestTimeout,
+            ContinuationTimeout = SinkConventions.RequestTimeout,
+            RequestedHeartbeat = SinkConventions.RequestTimeout,
         };
         _connection = new BrokerConnection<RabbitMqChannel>(
             token => RabbitMqChannel.OpenAsync(factory, _exchange, queue == RabbitMqKind.NoQueue ? null : queue, token), connection => connection.Channel.IsOpen, e => Unavailable(e, connection: null));
@@ -37,7 +37,7 @@ internal sealed partial class RabbitMqSink : IEventSink
     {
         RabbitMqChannel? connection = null;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(SinkConventions.PatienceWithConfirmations);
+        timeout.CancelAfter(SinkConventions.ConfirmationTimeout);
         try
         {
             connection = await _connection.GetAsync(timeout.Token);
@@ -45,13 +45,13 @@ internal sealed partial class RabbitMqSink : IEventSink
         }
         catch (PublishException e) when (e.IsReturn)
         {
-            throw SinkConventions.Refused(_broker, $"no queue is bound to the exchange {_exchange} for {SinkConventions.RouteOf(message)}", e);
+            throw SinkConventions.Rejected(_broker, $"no queue is bound to the exchange {_exchange} for {SinkConventions.RouteOf(message)}", e);
         }
         catch (OperationInterruptedException e) when (IsTooLarge(e, message))
         {
-            throw SinkConventions.Refused(_broker, e.ShutdownReason!.ReplyText, e);
+            throw SinkConventions.Rejected(_broker, e.ShutdownReason!.ReplyText, e);
         }
-        catch (Exception e) when (IsOfBroker(e) && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (IsBrokerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
             if (connection is not null && e is OperationCanceledException)
             {
@@ -84,7 +84,7 @@ internal sealed partial class RabbitMqSink : IEventSink
         => exception.ShutdownReason is { ReplyCode: Constants.PreconditionFailed, ReplyText: var text }
             && MaxSize().Match(text) is { Success: true } match && message.Body.Length > long.Parse(match.Groups["size"].ValueSpan, CultureInfo.InvariantCulture);
 
-    private static bool IsOfBroker(Exception exception)
+    private static bool IsBrokerFailure(Exception exception)
         => exception is RabbitMQClientException or IOException or TimeoutException or OperationCanceledException or ObjectDisposedException;
 
     private static string Describe(Exception exception, RabbitMqChannel? connection) => exception switch
@@ -92,7 +92,7 @@ internal sealed partial class RabbitMqSink : IEventSink
         PublishException => "a queue rejected the message and may be full",
         OperationInterruptedException { ShutdownReason.ReplyText: { Length: > 0 } text } => text,
         _ when exception.GetBaseException() is AuthenticationFailureException => "authentication failed; check the user name and password",
-        OperationCanceledException => connection?.BlockedBecause ?? "the request timed out",
+        OperationCanceledException => connection?.BlockedReason ?? "the request timed out",
         _ => SinkConventions.CauseOf(exception),
     };
 

@@ -14,12 +14,12 @@ internal sealed class RedisSink : IEventSink
 
     public RedisSink(SinkSettings settings)
     {
-        var patience = (int)SinkConventions.Patience.TotalMilliseconds;
+        var timeoutMs = (int)SinkConventions.RequestTimeout.TotalMilliseconds;
         _options = RedisAddress.Parse(settings.Get("url"));
         _options.AbortOnConnectFail = false;
         _options.ConnectRetry = 1;
-        _options.ConnectTimeout = patience;
-        _options.AsyncTimeout = patience;
+        _options.ConnectTimeout = timeoutMs;
+        _options.AsyncTimeout = timeoutMs;
         _options.BacklogPolicy = BacklogPolicy.FailFast;
         _options.ReconnectRetryPolicy = new ExponentialRetry(500, 5000);
         _options.ClientName ??= "bleepstore";
@@ -42,13 +42,13 @@ internal sealed class RedisSink : IEventSink
             }
             else
             {
-                await AddAndCopyAsync(database, message).WaitAsync(cancellationToken);
+                await AddAndReplicateAsync(database, message).WaitAsync(cancellationToken);
             }
         }
         catch (RedisServerException e) when (e.Message.Contains("invalid bulk length", StringComparison.OrdinalIgnoreCase))
         {
             // An oversized entry is the only message-specific error in Redis.
-            throw SinkConventions.Refused(Broker, e.Message, e);
+            throw SinkConventions.Rejected(Broker, e.Message, e);
         }
         catch (Exception e) when (e is RedisException or TimeoutException)
         {
@@ -72,17 +72,17 @@ internal sealed class RedisSink : IEventSink
         useApproximateMaxLength: true);
 
     // WAIT covers only writes on its own connection. A batch sends both commands in order on the same connection.
-    private async Task AddAndCopyAsync(IDatabase database, EventMessage message)
+    private async Task AddAndReplicateAsync(IDatabase database, EventMessage message)
     {
         var batch = database.CreateBatch();
         var added = AddAsync(batch, message);
-        var copied = batch.ExecuteAsync("WAIT", _replicas, (int)(SinkConventions.Patience.TotalMilliseconds / 2));
+        var replicated = batch.ExecuteAsync("WAIT", _replicas, (int)(SinkConventions.RequestTimeout.TotalMilliseconds / 2));
         batch.Execute();
-        await Task.WhenAll(added, copied);
-        var copies = (int)await copied;
-        if (copies < _replicas)
+        await Task.WhenAll(added, replicated);
+        var acknowledged = (int)await replicated;
+        if (acknowledged < _replicas)
         {
-            throw SinkConventions.Unavailable(Broker, string.Create(CultureInfo.InvariantCulture, $"only {copies} of {_replicas} required replicas acknowledged the event"));
+            throw SinkConventions.Unavailable(Broker, string.Create(CultureInfo.InvariantCulture, $"only {acknowledged} of {_replicas} required replicas acknowledged the event"));
         }
     }
 

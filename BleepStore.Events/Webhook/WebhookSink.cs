@@ -23,7 +23,7 @@ internal sealed class WebhookSink : IEventSink
         _authorization = settings["authorization"];
         _secret = settings["secret"] is { } text && WebhookSignature.TryParseSecret(text, out var secret) ? secret : [];
 #pragma warning disable CA2000 // The client takes ownership of the handler.
-        _client = new HttpClient(CreateHandler(settings["proxy"], settings.IsOn("allow_private"))) { Timeout = SinkConventions.PatienceWithConfirmations };
+        _client = new HttpClient(CreateHandler(settings["proxy"], settings.IsOn("allow_private"))) { Timeout = SinkConventions.ConfirmationTimeout };
 #pragma warning restore CA2000
     }
 
@@ -34,10 +34,10 @@ internal sealed class WebhookSink : IEventSink
         using var request = ToRequest(message);
         try
         {
-            using var answer = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
-            if (!answer.IsSuccessStatusCode)
+            using var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            if (!response.IsSuccessStatusCode)
             {
-                throw ToException(answer.StatusCode);
+                throw ToException(response.StatusCode);
             }
         }
         catch (Exception e) when (e is HttpRequestException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
@@ -58,7 +58,7 @@ internal sealed class WebhookSink : IEventSink
         UseCookies = false,
         UseProxy = proxy is not null,
         Proxy = proxy is null ? null : new WebProxy(proxy),
-        ConnectTimeout = SinkConventions.Patience,
+        ConnectTimeout = SinkConventions.RequestTimeout,
         MaxConnectionsPerServer = MaxConnections,
 
         // Recycle connections to pick up DNS changes.
@@ -91,13 +91,13 @@ internal sealed class WebhookSink : IEventSink
 
     private Exception ToException(HttpStatusCode status)
     {
-        var answer = string.Create(CultureInfo.InvariantCulture, $"{(int)status} {status}");
+        var response = string.Create(CultureInfo.InvariantCulture, $"{(int)status} {status}");
         return status switch
         {
-            HttpStatusCode.RequestTimeout or (HttpStatusCode)425 or HttpStatusCode.TooManyRequests => Unavailable($"it returned {answer}"),
-            >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError => SinkConventions.Refused(Receiver, $"it returned {answer}"),
-            >= HttpStatusCode.MultipleChoices and < HttpStatusCode.BadRequest => Unavailable($"it returned {answer}, and redirects are not followed"),
-            _ => Unavailable($"it returned {answer}"),
+            HttpStatusCode.RequestTimeout or (HttpStatusCode)425 or HttpStatusCode.TooManyRequests => Unavailable($"it returned {response}"),
+            >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError => SinkConventions.Rejected(Receiver, $"it returned {response}"),
+            >= HttpStatusCode.MultipleChoices and < HttpStatusCode.BadRequest => Unavailable($"it returned {response}, and redirects are not followed"),
+            _ => Unavailable($"it returned {response}"),
         };
     }
 

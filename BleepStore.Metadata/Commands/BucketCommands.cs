@@ -22,7 +22,7 @@ public sealed record CreateBucket : MetadataCommand<WriteOutcome>
         // Object Lock requires versioning.
         var versioning = Bucket.ObjectLockEnabled ? VersioningState.Enabled : Bucket.Versioning;
         transaction.PutBucket(Bucket with { BucketId = transaction.NextBucketId(), CreatedAt = Time, Versioning = versioning });
-        transaction.Tell(Event, Bucket.Name, order);
+        transaction.EnqueueEvent(Event, Bucket.Name, order);
         return new WriteOutcome(WriteStatus.Done, order, LastModified: Time);
     }
 }
@@ -55,7 +55,7 @@ public sealed record DeleteBucket : MetadataCommand<WriteOutcome>
         var order = transaction.NextOrder(Time);
         transaction.DeleteBucket(bucket);
         transaction.AddGarbage(GarbageKind.Bucket, bucketId: BucketId);
-        transaction.Tell(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, Bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }
@@ -81,7 +81,7 @@ public sealed record SetBucketAcl : MetadataCommand<WriteOutcome>
 
         var order = transaction.NextOrder(Time);
         transaction.PutBucket(bucket with { Acl = Acl });
-        transaction.Tell(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, Bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }
@@ -113,7 +113,7 @@ public sealed record SetBucketVersioning : MetadataCommand<WriteOutcome>
 
         var order = transaction.NextOrder(Time);
         transaction.PutBucket(bucket with { Versioning = IsEnabled ? VersioningState.Enabled : VersioningState.Suspended });
-        transaction.Tell(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, Bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }

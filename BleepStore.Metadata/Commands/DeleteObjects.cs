@@ -60,7 +60,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
     public override bool IsLarge => Keys.Length >= ManyRows;
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket);
         foreach (var key in Keys)
@@ -76,7 +76,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
     // Each key can change an object row, a version row, a garbage row and one or two event rows.
 
     /// <inheritdoc/>
-    internal override CommandParts<ImmutableArray<WriteOutcome>>? Divide(int rows)
+    internal override CommandParts<ImmutableArray<WriteOutcome>>? Split(int rows)
         => Retry is not null ? null : CommandParts.Of<ObjectToDelete, ImmutableArray<WriteOutcome>>(Keys, rows / 6, Event, (keys, intent) => this with { Keys = keys, Event = intent }, CommandParts.Concat);
 
     /// <inheritdoc/>
@@ -126,7 +126,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         if (bucket.Versioning != VersioningState.Unversioned)
         {
             var marker = transaction.PutMarker(bucket, key.Key, OwnerId, current, VersionSalt, Time);
-            transaction.TellRemoval(Event, Bucket, marker, marker.Order, isNewMarker: true);
+            transaction.EnqueueRemovalEvent(Event, Bucket, marker, marker.Order, isNewMarker: true);
             return new WriteOutcome(WriteStatus.Done, marker.Order, marker.VersionId, marker.LastModified, IsDeleteMarker: true);
         }
 
@@ -136,10 +136,10 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
             return new WriteOutcome(WriteStatus.Done, order);
         }
 
-        transaction.DropBytes(current);
+        transaction.ReleaseData(current);
         transaction.DeleteObject(BucketId, key.Key);
         transaction.AddToCounters(BucketId, -1, -current.Size);
-        transaction.TellRemoval(Event, Bucket, current, order, isNewMarker: false);
+        transaction.EnqueueRemovalEvent(Event, Bucket, current, order, isNewMarker: false);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 
@@ -157,7 +157,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         }
 
         var order = transaction.NextOrder(Time);
-        transaction.TellRemoval(Event, Bucket, version, order, isNewMarker: false);
+        transaction.EnqueueRemovalEvent(Event, Bucket, version, order, isNewMarker: false);
         return new WriteOutcome(WriteStatus.Done, order, versionId, IsDeleteMarker: version.IsDeleteMarker);
     }
 }

@@ -12,7 +12,7 @@ public sealed record AcknowledgeEvents : MetadataCommand<bool>
     public override bool FreesSpace => true;
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         foreach (var (sequence, ordinal) in Events)
         {
@@ -21,7 +21,7 @@ public sealed record AcknowledgeEvents : MetadataCommand<bool>
     }
 
     /// <inheritdoc/>
-    internal override CommandParts<bool>? Divide(int rows)
+    internal override CommandParts<bool>? Split(int rows)
         => CommandParts.Of<(long, int), bool>(Events, rows, events => this with { Events = events }, _ => true);
 
     /// <inheritdoc/>
@@ -43,7 +43,7 @@ public sealed record GiveUpEvents : MetadataCommand<int>
     public override bool FreesSpace => true;
 
     /// <inheritdoc/>
-    internal override CommandParts<int>? Divide(int rows)
+    internal override CommandParts<int>? Split(int rows)
         => CommandParts.Of<DeadLetter, int>(Letters, rows / 2, letters => this with { Letters = letters }, counts => counts.Sum());
 
     /// <inheritdoc/>
@@ -77,7 +77,7 @@ public sealed record TakeDeadLetters : MetadataCommand<int>
     public override bool FreesSpace => true;
 
     /// <inheritdoc/>
-    internal override CommandParts<int>? Divide(int rows)
+    internal override CommandParts<int>? Split(int rows)
         => CommandParts.Of<(long, int), int>(Letters, rows / 2, letters => this with { Letters = letters }, counts => counts.Sum());
 
     /// <inheritdoc/>
@@ -121,27 +121,27 @@ public sealed record TellAgain : MetadataCommand<int>
     public override bool IsLarge => Objects.Length >= ManyRows;
 
     /// <inheritdoc/>
-    internal override CommandParts<int>? Divide(int rows)
+    internal override CommandParts<int>? Split(int rows)
         => CommandParts.Of<(string, long), int>(Objects, rows / 2, Event, (objects, intent) => this with { Objects = objects, Event = intent! }, counts => counts.Sum());
 
     /// <inheritdoc/>
     public override int Apply(IMetadataTransaction transaction)
     {
-        var told = 0;
+        var replayed = 0;
         if (transaction.FindBucket(Bucket, BucketId) is null)
         {
-            return told;
+            return replayed;
         }
 
         foreach (var (key, order) in Objects)
         {
             if (transaction.FindObject(BucketId, key) is { } record && record.Order == order)
             {
-                transaction.Tell(Event with { Time = record.LastModified }, Bucket, record, record.Order);
-                told++;
+                transaction.EnqueueEvent(Event with { Time = record.LastModified }, Bucket, record, record.Order);
+                replayed++;
             }
         }
 
-        return told;
+        return replayed;
     }
 }

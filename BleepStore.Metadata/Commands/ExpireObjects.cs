@@ -58,7 +58,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
     public override bool IsLarge => Expirations.Length >= ManyRows;
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket);
         foreach (var expiration in Expirations)
@@ -68,7 +68,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
     }
 
     /// <inheritdoc/>
-    internal override CommandParts<ImmutableArray<WriteOutcome>>? Divide(int rows)
+    internal override CommandParts<ImmutableArray<WriteOutcome>>? Split(int rows)
         => CommandParts.Of<Expiration, ImmutableArray<WriteOutcome>>(Expirations, rows / 6, Event, (part, intent) => this with { Expirations = part, Event = intent }, CommandParts.Concat);
 
     /// <inheritdoc/>
@@ -76,15 +76,15 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
     {
         if (transaction.FindBucket(Bucket, BucketId) is not { } bucket)
         {
-            return Refuse(WriteStatus.BucketMissing);
+            return RejectAll(WriteStatus.BucketMissing);
         }
 
         return bucket.Configurations.GetValueOrDefault(Configuration) == Rules
             ? [.. Expirations.Select(expiration => Expire(transaction, bucket, expiration))]
-            : Refuse(WriteStatus.PreconditionFailed);
+            : RejectAll(WriteStatus.PreconditionFailed);
     }
 
-    private ImmutableArray<WriteOutcome> Refuse(WriteStatus status) => [.. Expirations.Select(_ => new WriteOutcome(status))];
+    private ImmutableArray<WriteOutcome> RejectAll(WriteStatus status) => [.. Expirations.Select(_ => new WriteOutcome(status))];
 
     private WriteOutcome Expire(IMetadataTransaction transaction, BucketRecord bucket, Expiration expiration)
     {
@@ -120,7 +120,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
         if (bucket.Versioning != VersioningState.Unversioned)
         {
             var marker = transaction.PutMarker(bucket, current.Key, bucket.OwnerId, current, VersionSalt, Time);
-            transaction.TellRemoval(Event, Bucket, marker, marker.Order, isNewMarker: true);
+            transaction.EnqueueRemovalEvent(Event, Bucket, marker, marker.Order, isNewMarker: true);
             return new WriteOutcome(WriteStatus.Done, marker.Order, marker.VersionId, marker.LastModified, IsDeleteMarker: true);
         }
 
@@ -135,7 +135,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
         }
 
         var order = transaction.NextOrder(Time);
-        transaction.TellRemoval(Event, Bucket, version, order, isNewMarker: false);
+        transaction.EnqueueRemovalEvent(Event, Bucket, version, order, isNewMarker: false);
         return new WriteOutcome(WriteStatus.Done, order, version.VersionId, IsDeleteMarker: version.IsDeleteMarker);
     }
 }

@@ -27,7 +27,7 @@ public sealed record ImportRows : MetadataCommand<int>
     public override bool IsLarge => Rows.Length >= ManyRows;
 
     /// <inheritdoc/>
-    internal override CommandParts<int>? Divide(int rows)
+    internal override CommandParts<int>? Split(int rows)
         => CommandParts.Of<ImportedRow, int>(Rows, rows / ImportSteps.MaxChangesPerRow, part => this with { Rows = part }, counts => counts.Sum());
 
     /// <inheritdoc/>
@@ -75,7 +75,7 @@ public sealed record ImportRows : MetadataCommand<int>
             case PartRecord part when transaction.FindPart(part.UploadId, part.PartNumber) is var existing && (Replaces || existing is null):
                 transaction.ReleaseSegments(existing?.Segments ?? []);
                 transaction.PutPart(bucketId, row.Key, part);
-                transaction.PutBytes(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
+                transaction.AttachData(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
                 return true;
             case CompletedUploadRecord completed:
                 transaction.PutCompletedUpload(completed with { BucketId = bucketId });

@@ -63,7 +63,7 @@ internal static class ImportSteps
             transaction.PutVersion(bucketId, version);
         }
 
-        transaction.PutBytes(version.Segments, inlineBody, new BlobOwner(BlobId: 0, bucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
+        transaction.AttachData(version.Segments, inlineBody, new BlobOwner(BlobId: 0, bucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
         transaction.AddToCounters(bucketId, objects, version.Size);
     }
 

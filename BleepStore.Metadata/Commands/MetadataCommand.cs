@@ -23,7 +23,7 @@ public abstract record MetadataCommand<TResult>
     protected const int ManyRows = 100;
 
     /// <summary>Declares the rows that <see cref="Apply"/> will read, for prefetching.</summary>
-    internal virtual void NameRows(IRowNames rows)
+    internal virtual void AddPrefetchHints(IPrefetchHints rows)
     {
     }
 
@@ -31,7 +31,7 @@ public abstract record MetadataCommand<TResult>
     /// Splits the command into independent commands that each change about <paramref name="rows"/> rows, for databases with small transaction limits.
     /// Returns null if it cannot be split.
     /// </summary>
-    internal virtual CommandParts<TResult>? Divide(int rows) => null;
+    internal virtual CommandParts<TResult>? Split(int rows) => null;
 
     /// <summary>Applies the command to the rows of one transaction.</summary>
     public abstract TResult Apply(IMetadataTransaction transaction);

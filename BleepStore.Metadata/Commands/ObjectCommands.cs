@@ -39,7 +39,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
     public override int SizeBytes => 1024 + InlineBody.Length;
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket);
         rows.Object(BucketId, Object.Key);
@@ -87,7 +87,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
             transaction.PutOperation(new RememberedOperation(Retry.Id, Retry.Fingerprint, stored.Order, outcome));
         }
 
-        transaction.Tell(Event, Bucket, stored, stored.Order);
+        transaction.EnqueueEvent(Event, Bucket, stored, stored.Order);
         return outcome;
     }
 }
@@ -221,7 +221,7 @@ internal static class ObjectChange
             transaction.PutVersion(bucketId, changed);
         }
 
-        transaction.Tell(intent, bucketName, version, changeOrder);
+        transaction.EnqueueEvent(intent, bucketName, version, changeOrder);
         return WriteOutcome.Of(bucket, version) with { Order = changeOrder };
     }
 }

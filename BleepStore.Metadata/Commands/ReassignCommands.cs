@@ -33,7 +33,7 @@ internal sealed record ReassignBucket(string Bucket, long BucketId, OwnerChange 
 /// <summary>Changes the owner of an object version or delete marker. Returns false if it no longer exists.</summary>
 internal sealed record ReassignVersion(long BucketId, string Key, long Order, OwnerChange Change) : MetadataCommand<bool>
 {
-    internal override void NameRows(IRowNames rows) => rows.Object(BucketId, Key);
+    internal override void AddPrefetchHints(IPrefetchHints rows) => rows.Object(BucketId, Key);
 
     public override bool Apply(IMetadataTransaction transaction)
     {

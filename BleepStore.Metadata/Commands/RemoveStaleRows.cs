@@ -14,7 +14,7 @@ internal sealed record RemoveStaleRows : MetadataCommand<bool>
     public override int SizeBytes => 512 * Rows.Length;
 
     /// <inheritdoc/>
-    internal override CommandParts<bool>? Divide(int rows)
+    internal override CommandParts<bool>? Split(int rows)
         => CommandParts.Of<ImportedRow, bool>(Rows, rows / ImportSteps.MaxChangesPerRow, part => this with { Rows = part }, _ => true);
 
     /// <inheritdoc/>

@@ -16,7 +16,7 @@ public sealed record RestoreRows : MetadataCommand<bool>
     public override bool IsLarge => Rows.Length >= ManyRows;
 
     /// <inheritdoc/>
-    internal override CommandParts<bool>? Divide(int rows)
+    internal override CommandParts<bool>? Split(int rows)
         => CommandParts.Of<SnapshotRow, bool>(Rows, rows / 6, part => this with { Rows = part }, _ => true);
 
     /// <inheritdoc/>
@@ -43,7 +43,7 @@ public sealed record RestoreRows : MetadataCommand<bool>
             case UploadRecord upload: transaction.PutUpload(upload); break;
             case PartRecord part:
                 transaction.PutPart(row.BucketId, row.Key, part);
-                transaction.PutBytes(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
+                transaction.AttachData(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
                 break;
             case ManifestChunk chunk: transaction.PutManifestChunk(chunk); break;
             case CompletedUploadRecord completed: transaction.PutCompletedUpload(completed); break;
@@ -64,7 +64,7 @@ public sealed record RestoreRows : MetadataCommand<bool>
             transaction.PutVersion(row.BucketId, version);
         }
 
-        transaction.PutBytes(
+        transaction.AttachData(
             version.Segments, row.InlineBody, new BlobOwner(BlobId: 0, row.BucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
         transaction.AddToCounters(row.BucketId, isCurrent ? 1 : 0, version.Size);
     }
@@ -97,15 +97,15 @@ public sealed record MoveBlobs : MetadataCommand<int>
     public override bool IsLarge => Places.Length >= ManyRows;
 
     /// <inheritdoc/>
-    internal override CommandParts<int>? Divide(int rows)
-        => CommandParts.Of<BlobPlace, int>(Places, rows / 3, places => this with { Places = places }, counts => counts.Sum());
+    internal override CommandParts<int>? Split(int rows)
+        => CommandParts.Of<BlobPlace, int>(Places, rows / 3, locations => this with { Places = locations }, counts => counts.Sum());
 
     /// <inheritdoc/>
-    public override int Apply(IMetadataTransaction transaction) => Places.Count(place => TryMove(transaction, place));
+    public override int Apply(IMetadataTransaction transaction) => Places.Count(location => TryMove(transaction, location));
 
-    private static bool TryMove(IMetadataTransaction transaction, BlobPlace place)
+    private static bool TryMove(IMetadataTransaction transaction, BlobPlace location)
     {
-        if (transaction.FindBlobOwner(place.BlobId) is not { } owner)
+        if (transaction.FindBlobOwner(location.BlobId) is not { } owner)
         {
             return false;
         }
@@ -114,11 +114,11 @@ public sealed record MoveBlobs : MetadataCommand<int>
         {
             if (transaction.FindObject(owner.BucketId, key) is { } current && current.Order == owner.Order)
             {
-                transaction.PutObject(owner.BucketId, current with { Segments = Moved(current.Segments, place) });
+                transaction.PutObject(owner.BucketId, current with { Segments = Moved(current.Segments, location) });
             }
             else if (transaction.FindVersion(owner.BucketId, key, owner.Order) is { } version)
             {
-                transaction.PutVersion(owner.BucketId, version with { Segments = Moved(version.Segments, place) });
+                transaction.PutVersion(owner.BucketId, version with { Segments = Moved(version.Segments, location) });
             }
             else
             {
@@ -128,24 +128,24 @@ public sealed record MoveBlobs : MetadataCommand<int>
         else if (transaction.FindPart(owner.UploadId ?? "", owner.PartNumber) is { } part)
         {
             // Omit the bucket and key so that the move does not count as upload activity.
-            transaction.PutPart(bucketId: 0, key: "", part with { Segments = Moved(part.Segments, place) });
+            transaction.PutPart(bucketId: 0, key: "", part with { Segments = Moved(part.Segments, location) });
         }
         else
         {
             return false;
         }
 
-        if (owner.Backend != place.Backend)
+        if (owner.Backend != location.Backend)
         {
-            transaction.DeleteBlobOwner(place.BlobId);
-            transaction.PutBlobOwner(owner with { Backend = place.Backend });
+            transaction.DeleteBlobOwner(location.BlobId);
+            transaction.PutBlobOwner(owner with { Backend = location.Backend });
         }
 
         return true;
     }
 
-    private static ImmutableArray<Segment> Moved(ImmutableArray<Segment> segments, BlobPlace place)
-        => [.. segments.Select(segment => segment.BlobId != place.BlobId
+    private static ImmutableArray<Segment> Moved(ImmutableArray<Segment> segments, BlobPlace location)
+        => [.. segments.Select(segment => segment.BlobId != location.BlobId
             ? segment
-            : segment with { Backend = place.Backend, Locator = place.Locator, StoredLength = place.StoredLength })];
+            : segment with { Backend = location.Backend, Locator = location.Locator, StoredLength = location.StoredLength })];
 }

@@ -40,7 +40,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
 
     public override bool IsLarge => Parts.Length >= ManyRows;
 
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket.Name);
         rows.Object(Bucket.BucketId, Version.Key);
@@ -115,7 +115,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
 
     private ObjectRecord Repair(IMetadataTransaction transaction, ObjectRecord existing, bool isCurrent)
     {
-        transaction.DropBytes(existing);
+        transaction.ReleaseData(existing);
         return Put(
             transaction,
             existing with { Segments = Version.Segments, UploadId = Version.UploadId, PartCount = Version.PartCount, Checksum = Version.Checksum, Encryption = Version.Encryption },
@@ -133,7 +133,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
             transaction.PutVersion(Bucket.BucketId, version);
         }
 
-        transaction.PutBytes(version.Segments, InlineBody, new BlobOwner(BlobId: 0, Bucket.BucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
+        transaction.AttachData(version.Segments, InlineBody, new BlobOwner(BlobId: 0, Bucket.BucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
         return version;
     }
 }

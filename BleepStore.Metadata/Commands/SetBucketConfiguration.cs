@@ -36,7 +36,7 @@ public sealed record SetBucketConfiguration : MetadataCommand<WriteOutcome>
         {
             Configurations = Document is null ? bucket.Configurations.Remove(Name) : bucket.Configurations.SetItem(Name, Document),
         });
-        transaction.Tell(Event, Bucket, order);
+        transaction.EnqueueEvent(Event, Bucket, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }

@@ -28,7 +28,7 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     public override bool IsLarge => Rows.Length + Blobs.Length + Parts.Length + Manifests.Length >= ManyRows;
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         foreach (var blob in Blobs)
         {
@@ -39,20 +39,20 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     // Delete the garbage rows last so that interrupted work is retried.
 
     /// <inheritdoc/>
-    internal override CommandParts<bool>? Divide(int rows)
+    internal override CommandParts<bool>? Split(int rows)
     {
         if (Rows.Length + (2 * Blobs.Length) + Parts.Length <= rows)
         {
             return null;
         }
 
-        var most = Math.Max(1, rows / 2);
+        var chunkSize = Math.Max(1, rows / 2);
         return new CommandParts<bool>(
             [
-                .. Blobs.Chunk(most).Select(blobs => new CollectGarbage { Time = Time, Blobs = [.. blobs] }),
-                .. Parts.Chunk(most).Select(parts => new CollectGarbage { Time = Time, Parts = [.. parts] }),
+                .. Blobs.Chunk(chunkSize).Select(blobs => new CollectGarbage { Time = Time, Blobs = [.. blobs] }),
+                .. Parts.Chunk(chunkSize).Select(parts => new CollectGarbage { Time = Time, Parts = [.. parts] }),
                 .. Manifests.Select(manifest => new CollectGarbage { Time = Time, Manifests = [manifest] }),
-                .. Rows.Chunk(most).Select(places => new CollectGarbage { Time = Time, Rows = [.. places] }),
+                .. Rows.Chunk(chunkSize).Select(positions => new CollectGarbage { Time = Time, Rows = [.. positions] }),
             ],
             _ => true);
     }
@@ -97,7 +97,7 @@ public sealed record ExpandDeletedBucket : MetadataCommand<int>
     public required long BucketId { get; init; }
 
     /// <summary>The maximum number of uploads for this command.</summary>
-    internal int Most { get; init; } = Limit;
+    internal int MaxUploads { get; init; } = Limit;
 
     /// <inheritdoc/>
     public override bool FreesSpace => true;
@@ -111,13 +111,13 @@ public sealed record ExpandDeletedBucket : MetadataCommand<int>
     // One smaller command is enough, because the caller repeats until the result is 0.
 
     /// <inheritdoc/>
-    internal override CommandParts<int>? Divide(int rows)
-        => Math.Max(1, rows / 4) is var most && most >= Most ? null : new CommandParts<int>([this with { Most = most }], counts => counts[0]);
+    internal override CommandParts<int>? Split(int rows)
+        => Math.Max(1, rows / 4) is var limit && limit >= MaxUploads ? null : new CommandParts<int>([this with { MaxUploads = limit }], counts => counts[0]);
 
     /// <inheritdoc/>
     public override int Apply(IMetadataTransaction transaction)
     {
-        var uploads = transaction.ListUploads(BucketId, Most);
+        var uploads = transaction.ListUploads(BucketId, MaxUploads);
         foreach (var upload in uploads)
         {
             transaction.DeleteUpload(upload);

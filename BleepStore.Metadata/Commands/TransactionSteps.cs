@@ -11,7 +11,7 @@ internal static class TransactionSteps
         => transaction.FindBucket(name) is { } bucket && bucket.BucketId == bucketId ? bucket : null;
 
     /// <summary>Stores a record's inline body and an owner row for each of its blobs.</summary>
-    public static void PutBytes(
+    public static void AttachData(
         this IMetadataTransaction transaction, ImmutableArray<Segment> segments, ReadOnlyMemory<byte> inlineBody, BlobOwner owner)
     {
         foreach (var segment in segments)
@@ -28,7 +28,7 @@ internal static class TransactionSteps
     }
 
     /// <summary>Queues a removed object's data for garbage collection.</summary>
-    public static void DropBytes(this IMetadataTransaction transaction, ObjectRecord record)
+    public static void ReleaseData(this IMetadataTransaction transaction, ObjectRecord record)
     {
         foreach (var segment in record.Segments)
         {
@@ -42,23 +42,23 @@ internal static class TransactionSteps
     }
 
     /// <summary>Adds the command's bucket event, if any, to the outbox.</summary>
-    public static void Tell(this IMetadataTransaction transaction, EventIntent? intent, string bucket, long order)
-        => transaction.Tell(intent, bucket, key: "", order, versionId: "", size: 0, eTag: "");
+    public static void EnqueueEvent(this IMetadataTransaction transaction, EventIntent? intent, string bucket, long order)
+        => transaction.EnqueueEvent(intent, bucket, key: "", order, versionId: "", size: 0, eTag: "");
 
     /// <summary>Adds the command's upload event, if any, to the outbox.</summary>
-    public static void Tell(this IMetadataTransaction transaction, EventIntent? intent, string bucket, string key, long order, long size = 0, string eTag = "")
-        => transaction.Tell(intent, bucket, key, order, versionId: "", size, eTag);
+    public static void EnqueueEvent(this IMetadataTransaction transaction, EventIntent? intent, string bucket, string key, long order, long size = 0, string eTag = "")
+        => transaction.EnqueueEvent(intent, bucket, key, order, versionId: "", size, eTag);
 
     /// <summary>Adds the command's object event, if any, to the outbox.</summary>
-    public static void Tell(this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order)
-        => transaction.Tell(intent, bucket, record.Key, order, record.VersionId, record.Size, record.ETag);
+    public static void EnqueueEvent(this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order)
+        => transaction.EnqueueEvent(intent, bucket, record.Key, order, record.VersionId, record.Size, record.ETag);
 
     /// <summary>Adds the command's Delete or DeleteMarkerCreated event, if any, to the outbox.</summary>
-    public static void TellRemoval(this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order, bool isNewMarker)
-        => transaction.Tell(
+    public static void EnqueueRemovalEvent(this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order, bool isNewMarker)
+        => transaction.EnqueueEvent(
             intent is null || intent.Name.Length == 0 ? intent : intent with { Name = intent.Name + (isNewMarker ? ":DeleteMarkerCreated" : ":Delete") }, bucket, record, order);
 
-    private static void Tell(
+    private static void EnqueueEvent(
         this IMetadataTransaction transaction, EventIntent? intent, string bucket, string key, long order, string versionId, long size, string eTag)
     {
         if (intent is null)

@@ -16,7 +16,7 @@ public sealed record CreateUpload : MetadataCommand<WriteOutcome>
     public EventIntent? Event { get; init; }
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket);
         rows.Upload(Upload.BucketId, Upload.Key, Upload.UploadId);
@@ -32,7 +32,7 @@ public sealed record CreateUpload : MetadataCommand<WriteOutcome>
 
         var order = transaction.NextOrder(Time);
         transaction.PutUpload(Upload with { InitiatedAt = Time });
-        transaction.Tell(Event, Bucket, Upload.Key, order);
+        transaction.EnqueueEvent(Event, Bucket, Upload.Key, order);
         return new WriteOutcome(WriteStatus.Done, order, LastModified: Time);
     }
 }
@@ -58,7 +58,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
     public override int SizeBytes => 512 + InlineBody.Length;
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket);
         rows.Upload(BucketId, Key, Part.UploadId);
@@ -88,9 +88,9 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
 
         var order = transaction.NextOrder(Time);
         transaction.PutPart(BucketId, Key, Part with { LastModified = Time });
-        transaction.PutBytes(
+        transaction.AttachData(
             Part.Segments, InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, Part.UploadId, Part.PartNumber));
-        transaction.Tell(Event, Bucket, Key, order, Part.Size, Part.ETag);
+        transaction.EnqueueEvent(Event, Bucket, Key, order, Part.Size, Part.ETag);
         return new WriteOutcome(WriteStatus.Done, order, LastModified: Time);
     }
 }
@@ -152,7 +152,7 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
     }
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket);
         rows.Upload(BucketId, Object.Key, UploadId);
@@ -208,7 +208,7 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
         transaction.ForgetCompletedUploads(Time - Memory, limit: 2);
         transaction.PutCompletedUpload(
             new CompletedUploadRecord(UploadId, BucketId, Object.Key, PartListDigest, Time, outcome, stored.ETag, stored.Checksum));
-        transaction.Tell(Event, Bucket, stored, stored.Order);
+        transaction.EnqueueEvent(Event, Bucket, stored, stored.Order);
         return outcome;
     }
 
@@ -244,7 +244,7 @@ public sealed record AbortUpload : MetadataCommand<WriteOutcome>
     public override bool FreesSpace => true;
 
     /// <inheritdoc/>
-    internal override void NameRows(IRowNames rows)
+    internal override void AddPrefetchHints(IPrefetchHints rows)
     {
         rows.Bucket(Bucket);
         rows.Upload(BucketId, Key, UploadId);
@@ -271,7 +271,7 @@ public sealed record AbortUpload : MetadataCommand<WriteOutcome>
         var order = transaction.NextOrder(Time);
         transaction.DeleteUpload(upload);
         transaction.AddGarbage(GarbageKind.Upload, uploadId: UploadId);
-        transaction.Tell(Event, Bucket, Key, order);
+        transaction.EnqueueEvent(Event, Bucket, Key, order);
         return new WriteOutcome(WriteStatus.Done, order);
     }
 }

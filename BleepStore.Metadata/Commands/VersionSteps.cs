@@ -35,9 +35,9 @@ internal static class VersionSteps
             stored = stored with { Lock = retention.ApplyTo(stored.Lock, time) };
         }
 
-        var freedBytes = transaction.MakeWay(bucket, record.Key, before);
+        var freedBytes = transaction.SupersedeCurrent(bucket, record.Key, before);
         transaction.PutObject(bucket.BucketId, stored);
-        transaction.PutBytes(
+        transaction.AttachData(
             stored.Segments, inlineBody, new BlobOwner(BlobId: 0, bucket.BucketId, stored.Key, stored.Order, UploadId: null, PartNumber: 0));
         transaction.AddToCounters(bucket.BucketId, before is null ? 1 : 0, stored.Size - freedBytes);
         return stored;
@@ -65,7 +65,7 @@ internal static class VersionSteps
             IsDeleteMarker = true,
             Acl = new AccessControlList(ownerId, []),
         };
-        var freedBytes = transaction.MakeWay(bucket, key, before);
+        var freedBytes = transaction.SupersedeCurrent(bucket, key, before);
         if (before is not null)
         {
             transaction.DeleteObject(bucket.BucketId, key);
@@ -88,7 +88,7 @@ internal static class VersionSteps
             return false;
         }
 
-        transaction.DropBytes(version);
+        transaction.ReleaseData(version);
         transaction.RemoveFromHistory(bucketId, version, current);
         return true;
     }
@@ -121,11 +121,11 @@ internal static class VersionSteps
     /// Makes the current object noncurrent or discards it, and returns the number of bytes discarded. No lock check is needed: Object Lock keeps
     /// versioning enabled, and nothing is discarded in that state.
     /// </summary>
-    private static long MakeWay(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? before)
+    private static long SupersedeCurrent(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? before)
     {
         if (bucket.Versioning != VersioningState.Enabled && before is { IsNull: true })
         {
-            transaction.DropBytes(before);
+            transaction.ReleaseData(before);
             return before.Size;
         }
 
@@ -138,7 +138,7 @@ internal static class VersionSteps
         if (bucket.Versioning == VersioningState.Suspended
             && transaction.FindVersion(bucket.BucketId, key, ObjectRecord.NullVersion) is { } replaced)
         {
-            transaction.DropBytes(replaced);
+            transaction.ReleaseData(replaced);
             transaction.DeleteVersion(bucket.BucketId, replaced);
             return replaced.Size;
         }

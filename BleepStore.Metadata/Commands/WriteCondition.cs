@@ -41,9 +41,9 @@ public sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
     }
 
     // Stored times have 100 ns precision, but clients see seconds in headers and milliseconds in XML.
-    private static bool IsSame(DateTimeOffset told, DateTimeOffset stored)
+    private static bool IsSame(DateTimeOffset requested, DateTimeOffset stored)
     {
-        var unit = told.UtcTicks % TimeSpan.TicksPerSecond == 0 ? TimeSpan.TicksPerSecond : TimeSpan.TicksPerMillisecond;
-        return stored.UtcTicks - (stored.UtcTicks % unit) == told.UtcTicks - (told.UtcTicks % unit);
+        var unit = requested.UtcTicks % TimeSpan.TicksPerSecond == 0 ? TimeSpan.TicksPerSecond : TimeSpan.TicksPerMillisecond;
+        return stored.UtcTicks - (stored.UtcTicks % unit) == requested.UtcTicks - (requested.UtcTicks % unit);
     }
 }

@@ -30,7 +30,7 @@ internal static class CosmosFaults
             RetryWith => RowStoreFault.Unavailable,
             HttpStatusCode.Forbidden when subStatus == PartitionIsFull => RowStoreFault.Full,
             HttpStatusCode.RequestTimeout or HttpStatusCode.Gone or >= HttpStatusCode.InternalServerError => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
-            _ => RowStoreFault.Refused,
+            _ => RowStoreFault.Rejected,
         };
         var line = message.AsSpan();
         line = line.IndexOfAny('\r', '\n') is >= 0 and var end ? line[..end] : line;

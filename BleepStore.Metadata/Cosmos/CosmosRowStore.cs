@@ -16,7 +16,7 @@ namespace BleepStore.Metadata.Cosmos;
 internal sealed class CosmosRowStore : IRowStore
 {
     // Azure service quotas: 100 operations and 2 MB per transactional batch, and 2 MB per item.
-    private const int MostOperations = 100;
+    private const int MaxOperations = 100;
     private const string HeadId = "head";
     private const string PartitionValue = "rows";
 
@@ -35,7 +35,7 @@ internal sealed class CosmosRowStore : IRowStore
     // Reserve one operation for the head and one for the change log used by snapshots.
 
     /// <inheritdoc/>
-    public RowLimits Limits { get; } = new(RowsPerCommit: MostOperations - 2, BytesPerCommit: 1_000_000, BytesPerRow: 1_000_000, InlineBytes: 0);
+    public RowLimits Limits { get; } = new(RowsPerCommit: MaxOperations - 2, BytesPerCommit: 1_000_000, BytesPerRow: 1_000_000, InlineBytes: 0);
 
     /// <summary>Connects and creates the database and container if needed.</summary>
     /// <exception cref="MetadataUnavailableException">The account does not use strong consistency.</exception>
@@ -90,7 +90,7 @@ internal sealed class CosmosRowStore : IRowStore
     {
         var query = new QueryDefinition("SELECT * FROM c WHERE c.k >= @from AND c.k < @to ORDER BY c.k")
             .WithParameter("@from", Convert.ToHexStringLower(from.Bytes)).WithParameter("@to", Convert.ToHexStringLower(to.Bytes));
-        return await AskAsync(
+        return await SendAsync(
             async token =>
             {
                 using var pages = _container.GetItemQueryStreamIterator(query, requestOptions: new QueryRequestOptions { PartitionKey = Partition, MaxItemCount = limit });
@@ -98,8 +98,8 @@ internal sealed class CosmosRowStore : IRowStore
                 while (pages.HasMoreResults && rows.Count == 0)
                 {
                     using var page = await pages.ReadNextAsync(token);
-                    Require(page, isCommit: false);
-                    var items = await JsonSerializer.DeserializeAsync(page.Content, CosmosShapes.Default.CosmosPage, token);
+                    EnsureSuccess(page, isCommit: false);
+                    var items = await JsonSerializer.DeserializeAsync(page.Content, CosmosJsonContext.Default.CosmosPage, token);
                     rows.AddRange(items!.Documents.Take(limit).Select(item => new StoredRow(new RowKey(Convert.FromHexString(item.Key!)), item.Value)));
                 }
 
@@ -133,13 +133,13 @@ internal sealed class CosmosRowStore : IRowStore
                 : new CosmosItem { Id = IdOf(key), SecondsToLive = 1 }));
         }
 
-        return await AskAsync<long?>(
+        return await SendAsync<long?>(
             async token =>
             {
-                using var answer = await batch.ExecuteAsync(token);
-                return answer.IsSuccessStatusCode ? next
-                    : answer.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict or HttpStatusCode.NotFound ? null
-                    : throw CosmosFaults.Of(answer.StatusCode, 0, answer.ErrorMessage ?? "The batch failed", isCommit: true);
+                using var response = await batch.ExecuteAsync(token);
+                return response.IsSuccessStatusCode ? next
+                    : response.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict or HttpStatusCode.NotFound ? null
+                    : throw CosmosFaults.Of(response.StatusCode, 0, response.ErrorMessage ?? "The batch failed", isCommit: true);
             },
             isCommit: true,
             cancellationToken);
@@ -154,24 +154,24 @@ internal sealed class CosmosRowStore : IRowStore
 
     private static string IdOf(RowKey key) => Base64Url.EncodeToString(SHA256.HashData(key.Bytes));
 
-    private static MemoryStream Write(CosmosItem item) => new(JsonSerializer.SerializeToUtf8Bytes(item, CosmosShapes.Default.CosmosItem));
+    private static MemoryStream Write(CosmosItem item) => new(JsonSerializer.SerializeToUtf8Bytes(item, CosmosJsonContext.Default.CosmosItem));
 
-    private static void Require(ResponseMessage answer, bool isCommit)
+    private static void EnsureSuccess(ResponseMessage response, bool isCommit)
     {
-        if (!answer.IsSuccessStatusCode)
+        if (!response.IsSuccessStatusCode)
         {
-            throw CosmosFaults.Of(answer.StatusCode, 0, answer.ErrorMessage ?? "The request failed", isCommit);
+            throw CosmosFaults.Of(response.StatusCode, 0, response.ErrorMessage ?? "The request failed", isCommit);
         }
     }
 
-    private static async ValueTask<T> AskAsync<T>(Func<CancellationToken, Task<T>> ask, bool isCommit, CancellationToken cancellationToken)
+    private static async ValueTask<T> SendAsync<T>(Func<CancellationToken, Task<T>> send, bool isCommit, CancellationToken cancellationToken)
     {
         // Without a timeout, the SDK retries an unresponsive endpoint for minutes.
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(RequestTimeout);
         try
         {
-            return await ask(limit.Token);
+            return await send(limit.Token);
         }
         catch (Exception e) when (CosmosFaults.Translate(e, isCommit, cancellationToken) is { } fault)
         {
@@ -180,17 +180,17 @@ internal sealed class CosmosRowStore : IRowStore
     }
 
     private ValueTask<CosmosItem?> FindAsync(string id, CancellationToken cancellationToken)
-        => AskAsync(
+        => SendAsync(
             async token =>
             {
-                using var answer = await _container.ReadItemStreamAsync(id, Partition, cancellationToken: token);
-                if (answer.StatusCode == HttpStatusCode.NotFound)
+                using var response = await _container.ReadItemStreamAsync(id, Partition, cancellationToken: token);
+                if (response.StatusCode == HttpStatusCode.NotFound)
                 {
                     return null;
                 }
 
-                Require(answer, isCommit: false);
-                return await JsonSerializer.DeserializeAsync(answer.Content, CosmosShapes.Default.CosmosItem, token);
+                EnsureSuccess(response, isCommit: false);
+                return await JsonSerializer.DeserializeAsync(response.Content, CosmosJsonContext.Default.CosmosItem, token);
             },
             isCommit: false,
             cancellationToken);
@@ -245,4 +245,4 @@ internal sealed record CosmosPage([property: JsonPropertyName("Documents")] IRea
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(CosmosItem))]
 [JsonSerializable(typeof(CosmosPage))]
-internal sealed partial class CosmosShapes : JsonSerializerContext;
+internal sealed partial class CosmosJsonContext : JsonSerializerContext;

@@ -8,7 +8,7 @@ namespace BleepStore.Metadata.DynamoDb;
 /// <summary>Translates DynamoDB errors to row store faults.</summary>
 internal static class DynamoFaults
 {
-    private static readonly HashSet<string> TooFast = new(StringComparer.Ordinal)
+    private static readonly HashSet<string> ThrottlingCodes = new(StringComparer.Ordinal)
     {
         "ProvisionedThroughputExceeded", "ProvisionedThroughputExceededException", "ThrottlingError", "ThrottlingException", "RequestLimitExceeded", "LimitExceededException",
     };
@@ -27,14 +27,14 @@ internal static class DynamoFaults
     private static RowStoreFault FaultOf(TransactionCanceledException cancelled)
     {
         var reasons = cancelled.CancellationReasons?.Select(reason => reason.Code).Where(code => code is not (null or "None")).ToArray() ?? [];
-        return reasons.Any(TooFast.Contains) ? RowStoreFault.Throttled
+        return reasons.Any(ThrottlingCodes.Contains) ? RowStoreFault.Throttled
             : reasons.Contains("TransactionConflict", StringComparer.Ordinal) ? RowStoreFault.Unavailable
-            : RowStoreFault.Refused;
+            : RowStoreFault.Rejected;
     }
 
     private static RowStoreFault FaultOf(AmazonServiceException error, bool isCommit)
-        => TooFast.Contains(error.ErrorCode ?? "") ? RowStoreFault.Throttled
+        => ThrottlingCodes.Contains(error.ErrorCode ?? "") ? RowStoreFault.Throttled
             : error is TransactionConflictException or TransactionInProgressException ? RowStoreFault.Unavailable
             : error.StatusCode >= HttpStatusCode.InternalServerError || error.StatusCode == default ? isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable
-            : RowStoreFault.Refused;
+            : RowStoreFault.Rejected;
 }

@@ -6,19 +6,19 @@ namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
 /// Maps row keys to DynamoDB partition and sort keys. Rows are partitioned by kind and, where applicable, by bucket; no scan crosses a partition. A
-/// sort key longer than 1,024 bytes is truncated to <see cref="CutAt"/> bytes plus a hash, and the full key is stored in an attribute. Readers must
+/// sort key longer than 1,024 bytes is truncated to <see cref="TruncatedLength"/> bytes plus a hash, and the full key is stored in an attribute. Readers must
 /// re-sort rows that share a truncated prefix.
 /// </summary>
 internal static class DynamoKeys
 {
     public const string Partition = "pk";
     public const string Sort = "sk";
-    public const string WholeSort = "k";
+    public const string FullSortKey = "k";
 
     /// <summary>The length to which oversized sort keys are truncated.</summary>
-    public const int CutAt = 1000;
+    public const int TruncatedLength = 1000;
 
-    private const int LongestSort = 1024;
+    private const int MaxSortKeyLength = 1024;
     private const int HashBytes = 16;
     private const int KindBytes = 1;
     private const int KindAndBucketBytes = KindBytes + sizeof(long);
@@ -34,15 +34,15 @@ internal static class DynamoKeys
     public static Dictionary<string, AttributeValue> Of(RowKey key)
     {
         var sort = SortOf(key);
-        return new() { [Partition] = Value(PartitionOf(key)), [Sort] = Value(sort.Length switch { 0 => [0], <= LongestSort => sort, _ => [.. sort[..CutAt], .. SHA256.HashData(sort)[..HashBytes]] }) };
+        return new() { [Partition] = Value(PartitionOf(key)), [Sort] = Value(sort.Length switch { 0 => [0], <= MaxSortKeyLength => sort, _ => [.. sort[..TruncatedLength], .. SHA256.HashData(sort)[..HashBytes]] }) };
     }
 
     /// <summary>Returns the full-key attribute, or null if the sort key is stored unchanged.</summary>
-    public static AttributeValue? WholeOf(RowKey key) => SortOf(key) is { Length: 0 or > LongestSort } sort ? Value([1, .. sort]) : null;
+    public static AttributeValue? FullKeyOf(RowKey key) => SortOf(key) is { Length: 0 or > MaxSortKeyLength } sort ? Value([1, .. sort]) : null;
 
     /// <summary>Reconstructs the row key from an item.</summary>
     public static RowKey KeyOf(byte[] partition, Dictionary<string, AttributeValue> item)
-        => new([.. partition, .. item.TryGetValue(WholeSort, out var whole) ? whole.B.ToArray()[1..] : item[Sort].B.ToArray()]);
+        => new([.. partition, .. item.TryGetValue(FullSortKey, out var whole) ? whole.B.ToArray()[1..] : item[Sort].B.ToArray()]);
 
     public static AttributeValue Value(byte[] bytes) => new() { B = new MemoryStream(bytes, 0, bytes.Length, writable: false, publiclyVisible: true) };
 

@@ -11,13 +11,13 @@ namespace BleepStore.Metadata.DynamoDb;
 internal sealed class DynamoRowStore : IRowStore
 {
     // DynamoDB quotas: 100 actions and 4 MB per transaction, 400 KB per item including attribute names, and 100 items per batch read.
-    private const int MostActions = 100;
-    private const int MostKeys = 100;
+    private const int MaxActions = 100;
+    private const int MaxKeysPerRead = 100;
     private const string Value = "v";
     private const string Version = "n";
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan LongestCreation = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan TableCreationTimeout = TimeSpan.FromMinutes(2);
 
     private readonly AmazonDynamoDBClient _client;
     private readonly string _table;
@@ -31,7 +31,7 @@ internal sealed class DynamoRowStore : IRowStore
     // requests and push listing pages past 1 MB.
 
     /// <inheritdoc/>
-    public RowLimits Limits { get; } = new(RowsPerCommit: MostActions - 2, BytesPerCommit: 3_500_000, BytesPerRow: 390_000, InlineBytes: 0);
+    public RowLimits Limits { get; } = new(RowsPerCommit: MaxActions - 2, BytesPerCommit: 3_500_000, BytesPerRow: 390_000, InlineBytes: 0);
 
     /// <summary>Connects and creates the table if needed.</summary>
     public static async ValueTask<DynamoRowStore> OpenAsync(DynamoOptions options, CancellationToken cancellationToken)
@@ -58,7 +58,7 @@ internal sealed class DynamoRowStore : IRowStore
 #pragma warning restore CA2000
         try
         {
-            await store.MakeTableAsync(cancellationToken);
+            await store.EnsureTableAsync(cancellationToken);
             return store;
         }
         catch
@@ -72,14 +72,14 @@ internal sealed class DynamoRowStore : IRowStore
     public async ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken)
     {
         // The ARN's account, but not its Region, which changes when a global table fails over.
-        var table = await AskAsync(token => _client.DescribeTableAsync(_table, token), isCommit: false, cancellationToken);
+        var table = await SendAsync(token => _client.DescribeTableAsync(_table, token), isCommit: false, cancellationToken);
         return $"{Name} {table.Table.TableArn?.Split(':').ElementAtOrDefault(4)}/{_table}";
     }
 
     /// <inheritdoc/>
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
     {
-        var found = await AskAsync(
+        var found = await SendAsync(
             token => _client.GetItemAsync(new GetItemRequest { TableName = _table, Key = DynamoKeys.Head, ConsistentRead = true }, token), isCommit: false, cancellationToken);
         return found.IsItemSet ? new HeadRow(long.Parse(found.Item[Version].N, CultureInfo.InvariantCulture), found.Item[Value].B.ToArray()) : null;
     }
@@ -89,15 +89,15 @@ internal sealed class DynamoRowStore : IRowStore
     {
         if (keys.Count == 1)
         {
-            var found = await AskAsync(
+            var found = await SendAsync(
                 token => _client.GetItemAsync(new GetItemRequest { TableName = _table, Key = DynamoKeys.Of(keys[0]), ConsistentRead = true }, token), isCommit: false, cancellationToken);
             return [RowOf(found.IsItemSet ? found.Item : null)];
         }
 
         var rows = new List<FoundRow>(keys.Count);
-        foreach (var some in keys.Chunk(MostKeys))
+        foreach (var batch in keys.Chunk(MaxKeysPerRead))
         {
-            rows.AddRange(await ReadSomeAsync(some, cancellationToken));
+            rows.AddRange(await ReadBatchAsync(batch, cancellationToken));
         }
 
         return rows;
@@ -118,14 +118,14 @@ internal sealed class DynamoRowStore : IRowStore
             ExpressionAttributeValues = new()
             {
                 [":p"] = DynamoKeys.Value(partition),
-                [":a"] = DynamoKeys.Value(low.Length == 0 ? [0] : low[..Math.Min(low.Length, DynamoKeys.CutAt)]),
-                [":b"] = DynamoKeys.Value(high is null ? [.. Enumerable.Repeat(byte.MaxValue, DynamoKeys.CutAt)] : [.. high[..Math.Min(high.Length, DynamoKeys.CutAt)], .. PastCut(high)]),
+                [":a"] = DynamoKeys.Value(low.Length == 0 ? [0] : low[..Math.Min(low.Length, DynamoKeys.TruncatedLength)]),
+                [":b"] = DynamoKeys.Value(high is null ? [.. Enumerable.Repeat(byte.MaxValue, DynamoKeys.TruncatedLength)] : [.. high[..Math.Min(high.Length, DynamoKeys.TruncatedLength)], .. UpperBoundSuffix(high)]),
             },
         };
-        var rows = new RowsInOrder(partition, from, to, limit);
+        var rows = new SortedPageBuilder(partition, from, to, limit);
         do
         {
-            var page = await AskAsync(token => _client.QueryAsync(request, token), isCommit: false, cancellationToken);
+            var page = await SendAsync(token => _client.QueryAsync(request, token), isCommit: false, cancellationToken);
             foreach (var item in page.Items)
             {
                 rows.Add(item, item[Value].B.ToArray());
@@ -158,7 +158,7 @@ internal sealed class DynamoRowStore : IRowStore
             if (commit.Changes.Count == 0)
             {
                 // A single put costs half as much as a transaction.
-                await AskAsync(
+                await SendAsync(
                     token => _client.PutItemAsync(
                         new PutItemRequest
                         {
@@ -175,7 +175,7 @@ internal sealed class DynamoRowStore : IRowStore
 
             var actions = new List<TransactWriteItem>(commit.Changes.Count + 1) { new() { Put = head } };
             actions.AddRange(commit.Changes.Select(change => ActionOf(change.Key, change.Value.Value)));
-            await AskAsync(token => _client.TransactWriteItemsAsync(new TransactWriteItemsRequest { TransactItems = actions }, token), isCommit: true, cancellationToken);
+            await SendAsync(token => _client.TransactWriteItemsAsync(new TransactWriteItemsRequest { TransactItems = actions }, token), isCommit: true, cancellationToken);
             return commit.ExpectedVersion + 1;
         }
         catch (RowStoreException e) when (e.InnerException is ConditionalCheckFailedException
@@ -195,7 +195,7 @@ internal sealed class DynamoRowStore : IRowStore
     private static FoundRow RowOf(Dictionary<string, AttributeValue>? item) => item is { Count: > 0 } ? new FoundRow(item[Value].B.ToArray()) : default;
 
     // Include every item that shares the upper bound's truncated prefix.
-    private static byte[] PastCut(byte[] sort) => sort.Length > DynamoKeys.CutAt ? [.. Enumerable.Repeat(byte.MaxValue, 24)] : [];
+    private static byte[] UpperBoundSuffix(byte[] sort) => sort.Length > DynamoKeys.TruncatedLength ? [.. Enumerable.Repeat(byte.MaxValue, 24)] : [];
 
     private TransactWriteItem ActionOf(RowKey key, ReadOnlyMemory<byte>? value)
     {
@@ -206,46 +206,46 @@ internal sealed class DynamoRowStore : IRowStore
         }
 
         item[Value] = DynamoKeys.Value(bytes.ToArray());
-        if (DynamoKeys.WholeOf(key) is { } whole)
+        if (DynamoKeys.FullKeyOf(key) is { } whole)
         {
-            item[DynamoKeys.WholeSort] = whole;
+            item[DynamoKeys.FullSortKey] = whole;
         }
 
         return new TransactWriteItem { Put = new Put { TableName = _table, Item = item } };
     }
 
-    private async Task<IEnumerable<FoundRow>> ReadSomeAsync(RowKey[] keys, CancellationToken cancellationToken)
+    private async Task<IEnumerable<FoundRow>> ReadBatchAsync(RowKey[] keys, CancellationToken cancellationToken)
     {
         var found = new Dictionary<RowKey, FoundRow>();
-        var wanted = keys.Select(DynamoKeys.Of).ToList();
-        for (var round = 0; wanted.Count > 0; round++)
+        var remaining = keys.Select(DynamoKeys.Of).ToList();
+        for (var round = 0; remaining.Count > 0; round++)
         {
-            if (round > MostKeys)
+            if (round > MaxKeysPerRead)
             {
                 throw new RowStoreException(RowStoreFault.Throttled, "DynamoDB repeatedly left a batch read unprocessed.");
             }
 
-            var request = new BatchGetItemRequest { RequestItems = new() { [_table] = new KeysAndAttributes { ConsistentRead = true, Keys = wanted } } };
-            var page = await AskAsync(token => _client.BatchGetItemAsync(request, token), isCommit: false, cancellationToken);
+            var request = new BatchGetItemRequest { RequestItems = new() { [_table] = new KeysAndAttributes { ConsistentRead = true, Keys = remaining } } };
+            var page = await SendAsync(token => _client.BatchGetItemAsync(request, token), isCommit: false, cancellationToken);
             foreach (var item in page.Responses[_table])
             {
                 found[DynamoKeys.KeyOf(item[DynamoKeys.Partition].B.ToArray(), item)] = RowOf(item);
             }
 
             // Retry keys that were throttled or exceeded the 16 MB response limit.
-            wanted = page.UnprocessedKeys is { Count: > 0 } rest ? rest[_table].Keys : [];
+            remaining = page.UnprocessedKeys is { Count: > 0 } rest ? rest[_table].Keys : [];
         }
 
         return keys.Select(key => found.GetValueOrDefault(key));
     }
 
-    private async ValueTask MakeTableAsync(CancellationToken cancellationToken)
+    private async ValueTask EnsureTableAsync(CancellationToken cancellationToken)
     {
-        for (var begun = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(begun) < LongestCreation; await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken))
+        for (var started = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(started) < TableCreationTimeout; await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken))
         {
             try
             {
-                var table = await AskAsync(token => _client.DescribeTableAsync(_table, token), isCommit: false, cancellationToken);
+                var table = await SendAsync(token => _client.DescribeTableAsync(_table, token), isCommit: false, cancellationToken);
                 if (table.Table.TableStatus != TableStatus.CREATING)
                 {
                     return;
@@ -264,7 +264,7 @@ internal sealed class DynamoRowStore : IRowStore
     {
         try
         {
-            await AskAsync(
+            await SendAsync(
                 token => _client.CreateTableAsync(
                     new CreateTableRequest
                     {
@@ -283,11 +283,11 @@ internal sealed class DynamoRowStore : IRowStore
         }
     }
 
-    private static async Task<T> AskAsync<T>(Func<CancellationToken, Task<T>> ask, bool isCommit, CancellationToken cancellationToken)
+    private static async Task<T> SendAsync<T>(Func<CancellationToken, Task<T>> send, bool isCommit, CancellationToken cancellationToken)
     {
         try
         {
-            return await ask(cancellationToken);
+            return await send(cancellationToken);
         }
         catch (Exception e) when (DynamoFaults.Translate(e, isCommit, cancellationToken) is { } fault)
         {

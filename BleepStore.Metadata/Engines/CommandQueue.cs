@@ -40,7 +40,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
 
         if (cancellationToken.CanBeCanceled)
         {
-            pending.LeaveWhenCancelled(this, cancellationToken);
+            pending.RegisterCancellation(this, cancellationToken);
         }
 
         return pending.Task;
@@ -60,8 +60,8 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
             }
 
             _tookLarge = _large.Count > 0 && (_small.Count == 0 || !_tookLarge);
-            var (from, most, bytes) = _tookLarge ? (_large, 1, 0L) : (_small, maxCount, 0L);
-            while (from.First is { } node && (batch.Count == 0 || (batch.Count < most && bytes + node.Value.SizeBytes <= maxBytes)))
+            var (from, batchLimit, bytes) = _tookLarge ? (_large, 1, 0L) : (_small, maxCount, 0L);
+            while (from.First is { } node && (batch.Count == 0 || (batch.Count < batchLimit && bytes + node.Value.SizeBytes <= maxBytes)))
             {
                 Remove(node.Value, node);
                 bytes += node.Value.SizeBytes;
@@ -83,7 +83,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     }
 
     /// <summary>Removes a canceled command. Returns false if the committer has already taken it.</summary>
-    public bool TryLeave(PendingCommand pending)
+    public bool TryRemove(PendingCommand pending)
     {
         lock (_gate)
         {

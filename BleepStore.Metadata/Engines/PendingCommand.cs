@@ -15,7 +15,7 @@ internal abstract class PendingCommand
     public abstract bool IsLarge { get; }
 
     /// <summary>Declares the rows that the command will read.</summary>
-    public abstract void NameRows(IRowNames rows);
+    public abstract void AddPrefetchHints(IPrefetchHints rows);
 
     /// <summary>Applies the command and keeps its outcome.</summary>
     public abstract void Apply(IMetadataTransaction transaction);
@@ -41,7 +41,7 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
 
     public override bool IsLarge => command.IsLarge;
 
-    public override void NameRows(IRowNames rows) => command.NameRows(rows);
+    public override void AddPrefetchHints(IPrefetchHints rows) => command.AddPrefetchHints(rows);
 
     public override void Apply(IMetadataTransaction transaction) => _result = command.Apply(transaction);
 
@@ -58,12 +58,12 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
     }
 
     /// <summary>Removes the command from the queue if it is canceled before the committer takes it.</summary>
-    public void LeaveWhenCancelled(CommandQueue queue, CancellationToken cancellationToken)
+    public void RegisterCancellation(CommandQueue queue, CancellationToken cancellationToken)
     {
         _cancellation = cancellationToken.UnsafeRegister(
             (_, token) =>
             {
-                if (queue.TryLeave(this))
+                if (queue.TryRemove(this))
                 {
                     _completion.TrySetCanceled(token);
                 }

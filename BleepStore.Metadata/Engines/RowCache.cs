@@ -18,17 +18,17 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
     private readonly List<string> _changed = [];
     private long _epoch;
 
-    /// <summary>The invalidation counter. Read it before loading a row and pass it to <see cref="Keep"/>.</summary>
+    /// <summary>The invalidation counter. Read it before loading a row and pass it to <see cref="Add"/>.</summary>
     public long Epoch => Volatile.Read(ref _epoch);
 
     public bool TryFind(string key, [NotNullWhen(true)] out TRow? row)
     {
-        row = _rows.TryGetValue(key, out var kept) && (maxAge is null || time!.GetElapsedTime(kept.KeptAt) < maxAge) ? kept.Row : null;
+        row = _rows.TryGetValue(key, out var cached) && (maxAge is null || time!.GetElapsedTime(cached.KeptAt) < maxAge) ? cached.Row : null;
         return row is not null;
     }
 
     /// <summary>Caches a row unless an invalidation has occurred since <paramref name="epoch"/>, in which case the row may be stale.</summary>
-    public void Keep(string key, TRow row, long epoch)
+    public void Add(string key, TRow row, long epoch)
     {
         lock (_gate)
         {
@@ -47,13 +47,13 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
     }
 
     /// <summary>Marks a row as changed by the current transaction. Writer thread only.</summary>
-    public void Change(string key) => _changed.Add(key);
+    public void MarkChanged(string key) => _changed.Add(key);
 
     /// <summary>
     /// Invalidates the marked rows, including any from rolled-back transactions. Call this on the writer thread after the commit and before
     /// publishing it.
     /// </summary>
-    public void ForgetChanged()
+    public void InvalidateChanged()
     {
         if (_changed.Count == 0)
         {

@@ -18,6 +18,6 @@ internal static class EtcdFaults
             => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
         // Other members can serve the request while the learner catches up.
         _ when status.Detail.Contains("learner", StringComparison.Ordinal) => RowStoreFault.Unavailable,
-        _ => RowStoreFault.Refused,
+        _ => RowStoreFault.Rejected,
     };
 }

@@ -9,26 +9,26 @@ namespace BleepStore.Metadata.Etcd;
 internal sealed class EtcdRowStore : IRowStore
 {
     // Transaction limits for etcd's default and raised --max-txn-ops and --max-request-bytes settings.
-    private const int UsualOperations = 128;
+    private const int DefaultOperations = 128;
     private const int RaisedOperations = 4096;
 
     // Each row takes about 50 µs to apply.
     private const int RowsPerPart = 768;
-    private const int UsualBytes = 1_400_000;
+    private const int DefaultBytes = 1_400_000;
     private const int RaisedBytes = 8 << 20;
 
     private const long LatestRevision = 0;
 
-    private readonly EtcdMembers _members;
+    private readonly EtcdFailoverClient _client;
     private readonly EtcdKeys _keys;
 
-    private EtcdRowStore(EtcdMembers members, EtcdOptions options, bool isRaised)
+    private EtcdRowStore(EtcdFailoverClient client, EtcdOptions options, bool isRaised)
     {
-        _members = members;
+        _client = client;
         _keys = new EtcdKeys(options.Prefix);
         Limits = isRaised
             ? new RowLimits(RaisedOperations - 2, RaisedBytes, RaisedBytes, InlineBytes: 64 << 10) { RowsPerPart = RowsPerPart }
-            : new RowLimits(UsualOperations - 2, UsualBytes, UsualBytes, InlineBytes: 64 << 10);
+            : new RowLimits(DefaultOperations - 2, DefaultBytes, DefaultBytes, InlineBytes: 64 << 10);
     }
 
     /// <inheritdoc/>
@@ -43,14 +43,14 @@ internal sealed class EtcdRowStore : IRowStore
     /// <summary>Connects and detects the cluster's transaction size limit.</summary>
     public static async ValueTask<EtcdRowStore> OpenAsync(EtcdOptions options, TimeProvider time, CancellationToken cancellationToken)
     {
-        var members = new EtcdMembers(options, time);
+        var client = new EtcdFailoverClient(options, time);
         try
         {
-            return new EtcdRowStore(members, options, await IsRaisedAsync(members, cancellationToken));
+            return new EtcdRowStore(client, options, await HasRaisedLimitsAsync(client, cancellationToken));
         }
         catch
         {
-            members.Dispose();
+            client.Dispose();
             throw;
         }
     }
@@ -58,7 +58,7 @@ internal sealed class EtcdRowStore : IRowStore
     /// <inheritdoc/>
     public async ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken)
     {
-        var response = await _members.RangeAsync(new RangeRequest { Key = _keys.Head, CountOnly = true }, cancellationToken);
+        var response = await _client.RangeAsync(new RangeRequest { Key = _keys.Head, CountOnly = true }, cancellationToken);
         return $"{Name} {response.Header.ClusterId:x}/{Convert.ToHexStringLower(_keys.Head.Span)}";
     }
 
@@ -74,7 +74,7 @@ internal sealed class EtcdRowStore : IRowStore
 
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
-        => new Snapshot(this, (await _members.RangeAsync(new RangeRequest { Key = _keys.Head, CountOnly = true }, cancellationToken)).Header.Revision);
+        => new Snapshot(this, (await _client.RangeAsync(new RangeRequest { Key = _keys.Head, CountOnly = true }, cancellationToken)).Header.Revision);
 
     /// <inheritdoc/>
     public async ValueTask<long?> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
@@ -92,24 +92,24 @@ internal sealed class EtcdRowStore : IRowStore
         request.Success.AddRange(commit.Changes.Select(change => change.Value.Value is { } value
             ? Put(_keys.Of(change.Key), value)
             : new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = _keys.Of(change.Key) } }));
-        var answer = await _members.AskAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: true, cancellationToken);
-        return answer.Succeeded ? answer.Header.Revision : null;
+        var response = await _client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: true, cancellationToken);
+        return response.Succeeded ? response.Header.Revision : null;
     }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
-        _members.Dispose();
+        _client.Dispose();
         return ValueTask.CompletedTask;
     }
 
-    private static async Task<bool> IsRaisedAsync(EtcdMembers members, CancellationToken cancellationToken)
+    private static async Task<bool> HasRaisedLimitsAsync(EtcdFailoverClient client, CancellationToken cancellationToken)
     {
-        var many = new TxnRequest();
-        many.Compare.AddRange(Enumerable.Repeat(new Compare { Target = Compare.Types.CompareTarget.Create, Key = ByteString.CopyFromUtf8("0") }, RaisedOperations));
+        var probe = new TxnRequest();
+        probe.Compare.AddRange(Enumerable.Repeat(new Compare { Target = Compare.Types.CompareTarget.Create, Key = ByteString.CopyFromUtf8("0") }, RaisedOperations));
         try
         {
-            await members.AskAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(many, options), isCommit: false, cancellationToken);
+            await client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(probe, options), isCommit: false, cancellationToken);
             return true;
         }
         catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.InvalidArgument })
@@ -122,21 +122,21 @@ internal sealed class EtcdRowStore : IRowStore
         => new() { RequestPut = new PutRequest { Key = key, Value = UnsafeByteOperations.UnsafeWrap(value) } };
 
     private async ValueTask<HeadRow?> ReadHeadAsync(long revision, CancellationToken cancellationToken)
-        => (await _members.RangeAsync(RangeAt(new RangeRequest { Key = _keys.Head }, revision), cancellationToken)).Kvs is [var head, ..] ? new HeadRow(head.ModRevision, head.Value.Memory) : null;
+        => (await _client.RangeAsync(RangeAt(new RangeRequest { Key = _keys.Head }, revision), cancellationToken)).Kvs is [var head, ..] ? new HeadRow(head.ModRevision, head.Value.Memory) : null;
 
     private async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, long revision, CancellationToken cancellationToken)
     {
         if (keys.Count == 1)
         {
-            return [Found(await _members.RangeAsync(RangeAt(new RangeRequest { Key = _keys.Of(keys[0]) }, revision), cancellationToken))];
+            return [Found(await _client.RangeAsync(RangeAt(new RangeRequest { Key = _keys.Of(keys[0]) }, revision), cancellationToken))];
         }
 
         var found = new List<FoundRow>(keys.Count);
-        foreach (var some in keys.Chunk(UsualOperations))
+        foreach (var batch in keys.Chunk(DefaultOperations))
         {
             var request = new TxnRequest();
-            request.Success.AddRange(some.Select(key => new RequestOp { RequestRange = RangeAt(new RangeRequest { Key = _keys.Of(key) }, revision) }));
-            var answer = await _members.AskAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken);
+            request.Success.AddRange(batch.Select(key => new RequestOp { RequestRange = RangeAt(new RangeRequest { Key = _keys.Of(key) }, revision) }));
+            var answer = await _client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken);
             found.AddRange(answer.Responses.Select(response => Found(response.ResponseRange)));
         }
 
@@ -150,7 +150,7 @@ internal sealed class EtcdRowStore : IRowStore
             return new RowPage([], HasMore: false);
         }
 
-        var page = await _members.RangeAsync(RangeAt(new RangeRequest { Key = _keys.Of(from), RangeEnd = _keys.Of(to), Limit = limit }, revision), cancellationToken);
+        var page = await _client.RangeAsync(RangeAt(new RangeRequest { Key = _keys.Of(from), RangeEnd = _keys.Of(to), Limit = limit }, revision), cancellationToken);
         return new RowPage([.. page.Kvs.Select(row => new StoredRow(new RowKey(_keys.NameOf(row.Key).ToArray()), row.Value.Memory))], page.More);
     }
 

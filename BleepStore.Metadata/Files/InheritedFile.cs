@@ -15,13 +15,13 @@ internal static class InheritedFile
 
     /// <summary>Replaces a file with a synced copy, so that all currently readable data is on disk. Used for write-ahead logs.</summary>
     /// <exception cref="IOException">The disk is full or failed. The file is unchanged.</exception>
-    public static void Renew(string path)
+    public static void ReplaceWithDurableCopy(string path)
     {
         var renewed = path + ".new";
         try
         {
-            using (var source = DirectoryLock.OpenPrivate(path, FileMode.Open, FileShare.ReadWrite))
-            using (var target = DirectoryLock.CreatePrivate(renewed, FileShare.None))
+            using (var source = MetadataFiles.OpenPrivate(path, FileMode.Open, FileShare.ReadWrite))
+            using (var target = MetadataFiles.CreatePrivate(renewed, FileShare.None))
             {
                 source.CopyTo(target, CopyBufferSize);
                 target.Flush(flushToDisk: true);
@@ -43,9 +43,9 @@ internal static class InheritedFile
     /// writes can be replayed from a write-ahead log.
     /// </summary>
     /// <exception cref="IOException">The file could not be synced.</exception>
-    public static void Forget(string path)
+    public static void EvictFromPageCache(string path)
     {
-        using var file = DirectoryLock.OpenPrivate(path, FileMode.Open, FileShare.ReadWrite);
+        using var file = MetadataFiles.OpenPrivate(path, FileMode.Open, FileShare.ReadWrite);
         try
         {
             // Flush first, because only clean pages can be evicted.

@@ -24,6 +24,6 @@ internal static class FirestoreFaults
         StatusCode.ResourceExhausted => RowStoreFault.Throttled,
         StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled
             => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
-        _ => RowStoreFault.Refused,
+        _ => RowStoreFault.Rejected,
     };
 }

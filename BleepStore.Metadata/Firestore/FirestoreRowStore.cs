@@ -67,20 +67,20 @@ internal sealed class FirestoreRowStore : IRowStore
     public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken) => ValueTask.FromResult($"{Name} {_database}/{_collection}");
 
     /// <inheritdoc/>
-    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ReadHeadAsync(at: null, cancellationToken);
+    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ReadHeadAsync(readTime: null, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
-        => ReadAsync(keys, at: null, cancellationToken);
+        => ReadAsync(keys, readTime: null, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => ScanAsync(from, to, limit, at: null, cancellationToken);
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => ScanAsync(from, to, limit, readTime: null, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
     {
         Timestamp? now = null;
-        await GetAsync([NameOf(HeadName)], at: null, answer => now = answer.ReadTime, cancellationToken);
+        await GetAsync([NameOf(HeadName)], readTime: null, response => now = response.ReadTime, cancellationToken);
         return new Snapshot(this, now!);
     }
 
@@ -102,8 +102,8 @@ internal sealed class FirestoreRowStore : IRowStore
 
         try
         {
-            var answer = await _client.CommitAsync(request, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
-            return VersionOf(answer.WriteResults[0].UpdateTime ?? answer.CommitTime);
+            var response = await _client.CommitAsync(request, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+            return VersionOf(response.WriteResults[0].UpdateTime ?? response.CommitTime);
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.AlreadyExists or StatusCode.NotFound)
         {
@@ -135,26 +135,26 @@ internal sealed class FirestoreRowStore : IRowStore
 
     private string NameOf(string document) => string.Create(CultureInfo.InvariantCulture, $"{Documents}/{_collection}/{document}");
 
-    private async ValueTask<HeadRow?> ReadHeadAsync(Timestamp? at, CancellationToken cancellationToken)
+    private async ValueTask<HeadRow?> ReadHeadAsync(Timestamp? readTime, CancellationToken cancellationToken)
     {
         HeadRow? head = null;
         await GetAsync(
             [NameOf(HeadName)],
-            at,
-            answer => head = answer.Found is { } found ? new HeadRow(VersionOf(found.UpdateTime), found.Fields[Value].BytesValue.Memory) : null,
+            readTime,
+            response => head = response.Found is { } found ? new HeadRow(VersionOf(found.UpdateTime), found.Fields[Value].BytesValue.Memory) : null,
             cancellationToken);
         return head;
     }
 
-    private async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, Timestamp? at, CancellationToken cancellationToken)
+    private async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, Timestamp? readTime, CancellationToken cancellationToken)
     {
         var found = new Dictionary<string, FoundRow>(StringComparer.Ordinal);
         await GetAsync(
             [.. keys.Select(NameOf)],
-            at,
-            answer =>
+            readTime,
+            response =>
             {
-                if (answer.Found is { } document)
+                if (response.Found is { } document)
                 {
                     found[document.Name] = new FoundRow(document.Fields[Value].BytesValue.Memory);
                 }
@@ -164,15 +164,15 @@ internal sealed class FirestoreRowStore : IRowStore
     }
 
     /// <summary>Reads documents at a single consistent timestamp.</summary>
-    private async ValueTask GetAsync(IReadOnlyList<string> names, Timestamp? at, Action<BatchGetDocumentsResponse> take, CancellationToken cancellationToken)
+    private async ValueTask GetAsync(IReadOnlyList<string> names, Timestamp? readTime, Action<BatchGetDocumentsResponse> onResponse, CancellationToken cancellationToken)
     {
         try
         {
             using var call = _client.BatchGetDocuments(
-                new BatchGetDocumentsRequest { Database = _database, Documents = { names }, ReadTime = at }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
-            await foreach (var answer in call.ResponseStream.ReadAllAsync(cancellationToken))
+                new BatchGetDocumentsRequest { Database = _database, Documents = { names }, ReadTime = readTime }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+            await foreach (var response in call.ResponseStream.ReadAllAsync(cancellationToken))
             {
-                take(answer);
+                onResponse(response);
             }
         }
         catch (Exception e) when (FirestoreFaults.Translate(e, isCommit: false, cancellationToken) is { } fault)
@@ -181,7 +181,7 @@ internal sealed class FirestoreRowStore : IRowStore
         }
     }
 
-    private async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, Timestamp? at, CancellationToken cancellationToken)
+    private async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, Timestamp? readTime, CancellationToken cancellationToken)
     {
         var key = new Query.Types.FieldReference { FieldPath = Key };
         var query = new Query
@@ -205,10 +205,10 @@ internal sealed class FirestoreRowStore : IRowStore
         var rows = new List<StoredRow>();
         try
         {
-            using var call = _client.RunQuery(new RunQueryRequest { Parent = Documents, StructuredQuery = query, ReadTime = at }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
-            await foreach (var answer in call.ResponseStream.ReadAllAsync(cancellationToken))
+            using var call = _client.RunQuery(new RunQueryRequest { Parent = Documents, StructuredQuery = query, ReadTime = readTime }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+            await foreach (var response in call.ResponseStream.ReadAllAsync(cancellationToken))
             {
-                if (answer.Document is { } document)
+                if (response.Document is { } document)
                 {
                     rows.Add(new StoredRow(new RowKey(document.Fields[Key].BytesValue.ToByteArray()), document.Fields[Value].BytesValue.Memory));
                 }
@@ -232,14 +232,14 @@ internal sealed class FirestoreRowStore : IRowStore
     }
 
     /// <summary>Reads at a fixed timestamp within the last hour.</summary>
-    private sealed class Snapshot(FirestoreRowStore store, Timestamp at) : IRowReader
+    private sealed class Snapshot(FirestoreRowStore store, Timestamp readTime) : IRowReader
     {
-        public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => store.ReadHeadAsync(at, cancellationToken);
+        public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => store.ReadHeadAsync(readTime, cancellationToken);
 
         public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
-            => store.ReadAsync(keys, at, cancellationToken);
+            => store.ReadAsync(keys, readTime, cancellationToken);
 
-        public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => store.ScanAsync(from, to, limit, at, cancellationToken);
+        public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => store.ScanAsync(from, to, limit, readTime, cancellationToken);
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

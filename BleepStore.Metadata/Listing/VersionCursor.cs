@@ -26,7 +26,7 @@ internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor
 
         _hasObject = objects.Seek(bound);
         _hasVersion = versions.Seek(bound);
-        return Choose(keyBefore: null);
+        return Choose(previousKey: null);
     }
 
     public bool MoveNext()
@@ -61,7 +61,7 @@ internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor
         return Choose(hasNewer ? bound.Key : null);
     }
 
-    private bool Choose(string? keyBefore)
+    private bool Choose(string? previousKey)
     {
         if (!_hasObject && !_hasVersion)
         {
@@ -69,7 +69,7 @@ internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor
         }
 
         _isObject = _hasObject && (!_hasVersion || KeyOrder.Compare(objects.Key, versions.Key) <= 0);
-        _isLatest = Key != keyBefore;
+        _isLatest = Key != previousKey;
         return true;
     }
 }

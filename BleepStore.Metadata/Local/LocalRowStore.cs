@@ -13,7 +13,7 @@ internal sealed class LocalRowStore : IRowStore
 {
     private const string FileName = "metadata.jsonl";
     private const int RowsPerLine = 1000;
-    private const long SmallJournal = 64L << 20;
+    private const long MinCompactionBytes = 64L << 20;
 
     private readonly LockFile _lock;
     private readonly string _path;
@@ -21,7 +21,7 @@ internal sealed class LocalRowStore : IRowStore
     private readonly Action<string> _fatal;
     private State _state = new(null, new OrderedMap<RowKey, ReadOnlyMemory<byte>>(Comparer<RowKey>.Default, static value => value.Length));
     private FileStream _journal;
-    private long _lengthWhenNew;
+    private long _lengthAfterCompaction;
     private Exception? _failure;
 
     /// <summary>Loads and compacts the journal.</summary>
@@ -31,7 +31,7 @@ internal sealed class LocalRowStore : IRowStore
     public LocalRowStore(string directory, Action<string> fatal)
     {
         _fatal = fatal;
-        _lock = DirectoryLock.Acquire(directory);
+        _lock = MetadataFiles.LockDirectory(directory);
         try
         {
             _path = Path.Combine(Path.GetFullPath(directory), FileName);
@@ -56,13 +56,13 @@ internal sealed class LocalRowStore : IRowStore
     public RowLimits Limits { get; } = new(RowsPerCommit: int.MaxValue, BytesPerCommit: 16 << 20, BytesPerRow: int.MaxValue, InlineBytes: 64 << 10);
 
     /// <inheritdoc/>
-    public bool HasOneServer => true;
+    public bool IsExclusive => true;
 
     /// <inheritdoc/>
     public bool HasSnapshots => true;
 
     /// <inheritdoc/>
-    public bool HasLastingSnapshots => true;
+    public bool HasLongLivedSnapshots => true;
 
     /// <inheritdoc/>
     public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => Read().ReadHeadAsync(cancellationToken);
@@ -113,7 +113,7 @@ internal sealed class LocalRowStore : IRowStore
     }
 
     private State Read()
-        => _failure is { } failure ? throw new RowStoreException(RowStoreFault.Refused, "Failed to write the metadata journal.", failure) : Volatile.Read(ref _state);
+        => _failure is { } failure ? throw new RowStoreException(RowStoreFault.Rejected, "Failed to write the metadata journal.", failure) : Volatile.Read(ref _state);
 
     private void Append(ReadOnlyMemory<byte> line)
     {
@@ -152,7 +152,7 @@ internal sealed class LocalRowStore : IRowStore
 
     private void CompactWhenDue()
     {
-        if (_journal.Length < SmallJournal || _journal.Length < 4 * _lengthWhenNew)
+        if (_journal.Length < MinCompactionBytes || _journal.Length < 4 * _lengthAfterCompaction)
         {
             return;
         }
@@ -166,7 +166,7 @@ internal sealed class LocalRowStore : IRowStore
         catch (IOException)
         {
             // Keep the existing journal and retry after it grows further.
-            _lengthWhenNew = _journal.Length;
+            _lengthAfterCompaction = _journal.Length;
         }
     }
 
@@ -174,7 +174,7 @@ internal sealed class LocalRowStore : IRowStore
     private FileStream Compact()
     {
         var path = _path + ".new";
-        var file = DirectoryLock.CreatePrivate(path, FileShare.Read);
+        var file = MetadataFiles.CreatePrivate(path, FileShare.Read);
         try
         {
             // Only the last line carries the head version, which marks the file as complete.
@@ -182,8 +182,8 @@ internal sealed class LocalRowStore : IRowStore
             for (var next = 0; head is not null && next < rows.Count; next += RowsPerLine)
             {
                 var first = next;
-                var stretch = Enumerable.Range(first, Math.Min(RowsPerLine, rows.Count - first)).Select(index => KeyValuePair.Create(rows[index].Key, (ReadOnlyMemory<byte>?)rows[index].Value));
-                file.Write(JournalLine.Write(head with { Version = 0 }, stretch).Span);
+                var batch = Enumerable.Range(first, Math.Min(RowsPerLine, rows.Count - first)).Select(index => KeyValuePair.Create(rows[index].Key, (ReadOnlyMemory<byte>?)rows[index].Value));
+                file.Write(JournalLine.Write(head with { Version = 0 }, batch).Span);
             }
 
             if (head is not null)
@@ -194,7 +194,7 @@ internal sealed class LocalRowStore : IRowStore
             FileCalls.SyncFile(file.SafeFileHandle, path);
             File.Move(path, _path, overwrite: true);
             FileCalls.SyncDirectory(Path.GetDirectoryName(_path)!);
-            _lengthWhenNew = file.Length;
+            _lengthAfterCompaction = file.Length;
             return file;
         }
         catch
@@ -206,7 +206,7 @@ internal sealed class LocalRowStore : IRowStore
 
     private void Load()
     {
-        using var file = DirectoryLock.OpenPrivate(_path, FileMode.Open, FileShare.Read);
+        using var file = MetadataFiles.OpenPrivate(_path, FileMode.Open, FileShare.Read);
         using var lines = new JournalReader(file);
         var writer = new RecordWriter();
         var (head, rows) = (_state.Head, _state.Rows);

@@ -13,22 +13,22 @@ internal static class RowJson
         var bytes = value.Span;
         switch ((RowKind)key.Bytes[0])
         {
-            case RowKind.Bucket: Write(json, BucketRecordEncoding.Decode(bytes), RecordShapes.Default.BucketRecord); break;
-            case RowKind.Counters: Write(json, SharedRecords.DecodeCounters(bytes), RecordShapes.Default.BucketCounters); break;
-            case RowKind.Object or RowKind.Version: Write(json, ObjectRecordEncoding.Decode(bytes, RowKeys.KeyOf(key)), RecordShapes.Default.ObjectRecord); break;
+            case RowKind.Bucket: Write(json, BucketRecordEncoding.Decode(bytes), RecordJsonContext.Default.BucketRecord); break;
+            case RowKind.Counters: Write(json, SharedRecords.DecodeCounters(bytes), RecordJsonContext.Default.BucketCounters); break;
+            case RowKind.Object or RowKind.Version: Write(json, ObjectRecordEncoding.Decode(bytes, RowKeys.KeyOf(key)), RecordJsonContext.Default.ObjectRecord); break;
             case RowKind.Upload: WriteUpload(json, bytes); break;
-            case RowKind.Part: Write(json, PartRecordEncoding.Decode(bytes), RecordShapes.Default.PartRecord); break;
-            case RowKind.ManifestChunk: Write(json, ManifestChunkEncoding.Decode(bytes), RecordShapes.Default.ManifestChunk); break;
-            case RowKind.CompletedUpload: Write(json, CompletedUploadRecordEncoding.Decode(bytes), RecordShapes.Default.CompletedUploadRecord); break;
-            case RowKind.BlobOwner: Write(json, SharedRecords.DecodeOwner(bytes, RowKeys.IdOf(key)), RecordShapes.Default.BlobOwner); break;
-            case RowKind.Garbage: Write(json, GarbageEntryEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordShapes.Default.GarbageEntry); break;
-            case RowKind.Event: Write(json, OutboxEventEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordShapes.Default.OutboxEvent); break;
-            case RowKind.DeadLetter: Write(json, DeadLetterEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordShapes.Default.DeadLetter); break;
-            case RowKind.Account: Write(json, AccountRecordEncoding.Decode(bytes), RecordShapes.Default.AccountRecord); break;
-            case RowKind.Credential: Write(json, CredentialRecordEncoding.Decode(bytes), RecordShapes.Default.CredentialRecord); break;
-            case RowKind.Identity: Write(json, IdentityRecordEncoding.Decode(bytes), RecordShapes.Default.IdentityRecord); break;
-            case RowKind.LifecyclePlace: Write(json, LifecyclePlaceEncoding.Decode(bytes), RecordShapes.Default.LifecyclePlace); break;
-            case RowKind.Server: Write(json, ServerRecordEncoding.Decode(bytes), RecordShapes.Default.ServerRecord); break;
+            case RowKind.Part: Write(json, PartRecordEncoding.Decode(bytes), RecordJsonContext.Default.PartRecord); break;
+            case RowKind.ManifestChunk: Write(json, ManifestChunkEncoding.Decode(bytes), RecordJsonContext.Default.ManifestChunk); break;
+            case RowKind.CompletedUpload: Write(json, CompletedUploadRecordEncoding.Decode(bytes), RecordJsonContext.Default.CompletedUploadRecord); break;
+            case RowKind.BlobOwner: Write(json, SharedRecords.DecodeOwner(bytes, RowKeys.IdOf(key)), RecordJsonContext.Default.BlobOwner); break;
+            case RowKind.Garbage: Write(json, GarbageEntryEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.GarbageEntry); break;
+            case RowKind.Event: Write(json, OutboxEventEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.OutboxEvent); break;
+            case RowKind.DeadLetter: Write(json, DeadLetterEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.DeadLetter); break;
+            case RowKind.Account: Write(json, AccountRecordEncoding.Decode(bytes), RecordJsonContext.Default.AccountRecord); break;
+            case RowKind.Credential: Write(json, CredentialRecordEncoding.Decode(bytes), RecordJsonContext.Default.CredentialRecord); break;
+            case RowKind.Identity: Write(json, IdentityRecordEncoding.Decode(bytes), RecordJsonContext.Default.IdentityRecord); break;
+            case RowKind.LifecyclePlace: Write(json, LifecyclePlaceEncoding.Decode(bytes), RecordJsonContext.Default.LifecyclePlace); break;
+            case RowKind.Server: Write(json, ServerRecordEncoding.Decode(bytes), RecordJsonContext.Default.ServerRecord); break;
             default: json.WriteBase64StringValue(bytes); break;
         }
     }
@@ -42,22 +42,22 @@ internal static class RowJson
 
         return ((RowKind)key.Bytes[0] switch
         {
-            RowKind.Bucket => BucketRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.BucketRecord)),
-            RowKind.Counters => SharedRecords.Encode(writer, Read(json, RecordShapes.Default.BucketCounters)),
-            RowKind.Object or RowKind.Version => ObjectRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.ObjectRecord), withKey: false),
+            RowKind.Bucket => BucketRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.BucketRecord)),
+            RowKind.Counters => SharedRecords.Encode(writer, Read(json, RecordJsonContext.Default.BucketCounters)),
+            RowKind.Object or RowKind.Version => ObjectRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.ObjectRecord), withKey: false),
             RowKind.Upload => ReadUpload(writer, json),
-            RowKind.Part => PartRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.PartRecord)),
-            RowKind.ManifestChunk => ManifestChunkEncoding.Encode(writer, Read(json, RecordShapes.Default.ManifestChunk)),
-            RowKind.CompletedUpload => CompletedUploadRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.CompletedUploadRecord)),
-            RowKind.BlobOwner => SharedRecords.Encode(writer, Read(json, RecordShapes.Default.BlobOwner)),
-            RowKind.Garbage => GarbageEntryEncoding.Encode(writer, Read(json, RecordShapes.Default.GarbageEntry)),
-            RowKind.Event => OutboxEventEncoding.Encode(writer, Read(json, RecordShapes.Default.OutboxEvent)),
-            RowKind.DeadLetter => DeadLetterEncoding.Encode(writer, Read(json, RecordShapes.Default.DeadLetter)),
-            RowKind.Account => AccountRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.AccountRecord)),
-            RowKind.Credential => CredentialRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.CredentialRecord)),
-            RowKind.Identity => IdentityRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.IdentityRecord)),
-            RowKind.LifecyclePlace => LifecyclePlaceEncoding.Encode(writer, Read(json, RecordShapes.Default.LifecyclePlace)),
-            RowKind.Server => ServerRecordEncoding.Encode(writer, Read(json, RecordShapes.Default.ServerRecord)),
+            RowKind.Part => PartRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.PartRecord)),
+            RowKind.ManifestChunk => ManifestChunkEncoding.Encode(writer, Read(json, RecordJsonContext.Default.ManifestChunk)),
+            RowKind.CompletedUpload => CompletedUploadRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.CompletedUploadRecord)),
+            RowKind.BlobOwner => SharedRecords.Encode(writer, Read(json, RecordJsonContext.Default.BlobOwner)),
+            RowKind.Garbage => GarbageEntryEncoding.Encode(writer, Read(json, RecordJsonContext.Default.GarbageEntry)),
+            RowKind.Event => OutboxEventEncoding.Encode(writer, Read(json, RecordJsonContext.Default.OutboxEvent)),
+            RowKind.DeadLetter => DeadLetterEncoding.Encode(writer, Read(json, RecordJsonContext.Default.DeadLetter)),
+            RowKind.Account => AccountRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.AccountRecord)),
+            RowKind.Credential => CredentialRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.CredentialRecord)),
+            RowKind.Identity => IdentityRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.IdentityRecord)),
+            RowKind.LifecyclePlace => LifecyclePlaceEncoding.Encode(writer, Read(json, RecordJsonContext.Default.LifecyclePlace)),
+            RowKind.Server => ServerRecordEncoding.Encode(writer, Read(json, RecordJsonContext.Default.ServerRecord)),
             var kind => throw new MetadataFormatException($"A {kind} row must be a Base64 string."),
         }).ToArray();
     }
@@ -68,12 +68,12 @@ internal static class RowJson
         json.WriteStartObject();
         json.WriteString("last_activity"u8, new DateTimeOffset(activity, TimeSpan.Zero));
         json.WritePropertyName("upload"u8);
-        Write(json, upload, RecordShapes.Default.UploadRecord);
+        Write(json, upload, RecordJsonContext.Default.UploadRecord);
         json.WriteEndObject();
     }
 
     private static byte[] ReadUpload(RecordWriter writer, JsonElement json)
-        => SharedRecords.Encode(writer, Read(json.GetProperty("upload"u8), RecordShapes.Default.UploadRecord), json.GetProperty("last_activity"u8).GetDateTimeOffset());
+        => SharedRecords.Encode(writer, Read(json.GetProperty("upload"u8), RecordJsonContext.Default.UploadRecord), json.GetProperty("last_activity"u8).GetDateTimeOffset());
 
     private static void Write<T>(Utf8JsonWriter json, T record, JsonTypeInfo<T> type) => JsonSerializer.Serialize(json, record, type);
 

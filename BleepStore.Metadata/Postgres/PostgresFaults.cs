@@ -30,7 +30,7 @@ internal static class PostgresFaults
         "57P01" or "57P02" or "57P05" or "40003" => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
         _ when state.StartsWith("08", StringComparison.Ordinal) || state.StartsWith("58", StringComparison.Ordinal) || state.StartsWith("XX", StringComparison.Ordinal)
             => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
-        _ => RowStoreFault.Refused,
+        _ => RowStoreFault.Rejected,
     };
 
     private static string Reason(Exception e) => (e.InnerException ?? e).Message;

@@ -7,9 +7,9 @@ namespace BleepStore.Metadata.RecordEncoding;
 internal static class AclEncoding
 {
     /// <summary>The default when the field is missing.</summary>
-    public static readonly AccessControlList Nobody = new("", []);
+    public static readonly AccessControlList Empty = new("", []);
 
-    private static readonly RecentValues<AccessControlList> Recent = new(ReadMessage);
+    private static readonly InternedValues<AccessControlList> Recent = new(ReadMessage);
 
     public static void Write(RecordWriter writer, int field, AccessControlList acl)
     {
@@ -38,7 +38,7 @@ internal static class AclEncoding
         {
             switch (field)
             {
-                case 1: owner = Names.Of(reader.Bytes()); break;
+                case 1: owner = InternedStrings.Of(reader.Bytes()); break;
                 case 2: (grants ??= ImmutableArray.CreateBuilder<AclGrant>(1)).Add(ReadGrant(reader.Message())); break;
             }
         }
@@ -54,7 +54,7 @@ internal static class AclEncoding
             switch (field)
             {
                 case 1: kind = (GranteeKind)reader.Int32(); break;
-                case 2: grantee = Names.Of(reader.Bytes()); break;
+                case 2: grantee = InternedStrings.Of(reader.Bytes()); break;
                 case 3: permission = (AclPermission)reader.Int32(); break;
             }
         }

@@ -32,7 +32,7 @@ internal static class BucketRecordEncoding
     {
         var reader = RecordReader.Open(bytes);
         var (id, name, region, owner, created) = (0L, "", "", "", default(DateTimeOffset));
-        var (acl, versioning, locked) = (AclEncoding.Nobody, VersioningState.Unversioned, false);
+        var (acl, versioning, locked) = (AclEncoding.Empty, VersioningState.Unversioned, false);
         var (mode, days, years) = (RetentionMode.None, 0, 0);
         var configurations = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
         while (reader.Next(out var field))
@@ -41,8 +41,8 @@ internal static class BucketRecordEncoding
             {
                 case 1: id = reader.Number(); break;
                 case 2: name = reader.Text(); break;
-                case 3: region = Names.Of(reader.Bytes()); break;
-                case 4: owner = Names.Of(reader.Bytes()); break;
+                case 3: region = InternedStrings.Of(reader.Bytes()); break;
+                case 4: owner = InternedStrings.Of(reader.Bytes()); break;
                 case 5: created = reader.Time(); break;
                 case 6: acl = AclEncoding.Read(reader); break;
                 case 7: versioning = (VersioningState)reader.Int32(); break;

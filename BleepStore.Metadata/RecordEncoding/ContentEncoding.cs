@@ -9,7 +9,7 @@ internal static class ContentEncoding
     /// <summary>The default when the field is missing.</summary>
     public static readonly ContentHeaders NoHeaders = new();
 
-    private static readonly RecentValues<ContentHeaders> Recent = new(ReadHeadersMessage);
+    private static readonly InternedValues<ContentHeaders> Recent = new(ReadHeadersMessage);
 
     public static void WriteHeaders(RecordWriter writer, int field, ContentHeaders headers)
     {
@@ -38,7 +38,7 @@ internal static class ContentEncoding
         {
             switch (field)
             {
-                case 1: type = Names.Of(reader.Bytes()); break;
+                case 1: type = InternedStrings.Of(reader.Bytes()); break;
                 case 2: encoding = reader.Text(); break;
                 case 3: language = reader.Text(); break;
                 case 4: disposition = reader.Text(); break;

@@ -33,7 +33,7 @@ internal static class EncryptionEncoding
             {
                 case 1: mode = (EncryptionMode)reader.Int32(); break;
                 case 2: key = reader.Bytes().ToArray(); break;
-                case 3: keyId = Names.Of(reader.Bytes()); break;
+                case 3: keyId = InternedStrings.Of(reader.Bytes()); break;
                 case 4: context = reader.Text(); break;
                 case 5: hasBucketKey = reader.Flag(); break;
             }

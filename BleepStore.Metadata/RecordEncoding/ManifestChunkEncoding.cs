@@ -52,7 +52,7 @@ internal static class ManifestChunkEncoding
             var (step, size) = (packed.VarInt(), packed.VarInt());
             if (step > int.MaxValue || size > long.MaxValue)
             {
-                throw RecordReader.Damaged();
+                throw RecordReader.Corrupt();
             }
 
             number += (int)step;

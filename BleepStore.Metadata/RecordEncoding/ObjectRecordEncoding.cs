@@ -43,7 +43,7 @@ internal static class ObjectRecordEncoding
         var reader = RecordReader.Open(bytes);
         var (order, version, isNull, marker, size, etag, modified) = (0L, ObjectRecord.NullVersion, true, false, 0L, "",
             default(DateTimeOffset));
-        var (headers, acl, storageClass) = (ContentEncoding.NoHeaders, AclEncoding.Nobody, "STANDARD");
+        var (headers, acl, storageClass) = (ContentEncoding.NoHeaders, AclEncoding.Empty, "STANDARD");
         var (checksum, uploadId, parts, encryption, redirect) = (default(ChecksumRecord), default(string), 0, default(EncryptionRecord), default(string));
         var locked = ObjectLock.None;
         ImmutableArray<KeyValuePair<string, string>>.Builder? metadata = null, tags = null;
@@ -64,7 +64,7 @@ internal static class ObjectRecordEncoding
                 case 10: ContentEncoding.Add(ref metadata, ContentEncoding.ReadPair(reader.Message())); break;
                 case 11: ContentEncoding.Add(ref tags, ContentEncoding.ReadPair(reader.Message())); break;
                 case 12: acl = AclEncoding.Read(reader); break;
-                case 13: storageClass = Names.Of(reader.Bytes()); break;
+                case 13: storageClass = InternedStrings.Of(reader.Bytes()); break;
                 case 14: checksum = ContentEncoding.ReadChecksum(reader.Message()); break;
                 case 15: ContentEncoding.Add(ref segments, SegmentEncoding.Read(reader.Message())); break;
                 case 16: uploadId = reader.Text(); break;

@@ -43,7 +43,7 @@ internal static class OutboxEventEncoding
             switch (field)
             {
                 case 1: intent = ReadIntent(reader.Message()); break;
-                case 2: bucket = Names.Of(reader.Bytes()); break;
+                case 2: bucket = InternedStrings.Of(reader.Bytes()); break;
                 case 3: key = reader.Text(); break;
                 case 4: order = reader.Number(); break;
                 case 5: version = reader.Text(); break;
@@ -65,14 +65,14 @@ internal static class OutboxEventEncoding
             switch (field)
             {
                 case 1: id = reader.Text(); break;
-                case 2: type = Names.Of(reader.Bytes()); break;
+                case 2: type = InternedStrings.Of(reader.Bytes()); break;
                 case 3: request = reader.Text(); break;
-                case 4: principal = Names.Of(reader.Bytes()); break;
-                case 5: address = Names.Of(reader.Bytes()); break;
+                case 4: principal = InternedStrings.Of(reader.Bytes()); break;
+                case 5: address = InternedStrings.Of(reader.Bytes()); break;
                 case 6: time = reader.Time(); break;
-                case 7: ContentEncoding.Add(ref targets, Names.Of(reader.Bytes())); break;
-                case 8: name = Names.Of(reader.Bytes()); break;
-                case 9: owner = Names.Of(reader.Bytes()); break;
+                case 7: ContentEncoding.Add(ref targets, InternedStrings.Of(reader.Bytes())); break;
+                case 8: name = InternedStrings.Of(reader.Bytes()); break;
+                case 9: owner = InternedStrings.Of(reader.Bytes()); break;
             }
         }
 

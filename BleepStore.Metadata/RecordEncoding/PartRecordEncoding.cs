@@ -31,7 +31,7 @@ internal static class PartRecordEncoding
         {
             switch (field)
             {
-                case 1: id = Names.Of(reader.Bytes()); break;
+                case 1: id = InternedStrings.Of(reader.Bytes()); break;
                 case 2: number = reader.Int32(); break;
                 case 3: size = reader.Number(); break;
                 case 4: etag = reader.Text(); break;

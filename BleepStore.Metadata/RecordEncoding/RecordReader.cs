@@ -24,7 +24,7 @@ internal ref struct RecordReader
     {
         if (record.IsEmpty || record[0] == 0)
         {
-            throw Damaged();
+            throw Corrupt();
         }
 
         return record[0] <= RecordFormat.Version ? new RecordReader(record, position: 1)
@@ -50,7 +50,7 @@ internal ref struct RecordReader
         {
             if (_number > (ulong)(_bytes.Length - _position))
             {
-                throw Damaged();
+                throw Corrupt();
             }
 
             _value = _bytes.Slice(_position, (int)_number);
@@ -62,18 +62,18 @@ internal ref struct RecordReader
 
     public readonly long Number() => (long)(_number >> 1) ^ -(long)(_number & 1);
 
-    public readonly int Int32() => Number() is >= int.MinValue and <= int.MaxValue and var number ? (int)number : throw Damaged();
+    public readonly int Int32() => Number() is >= int.MinValue and <= int.MaxValue and var number ? (int)number : throw Corrupt();
 
     public readonly bool Flag() => _number != 0;
 
     public readonly DateTimeOffset Time()
-        => Number() is var ticks && ticks >= 0 && ticks <= DateTimeOffset.MaxValue.Ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : throw Damaged();
+        => Number() is var ticks && ticks >= 0 && ticks <= DateTimeOffset.MaxValue.Ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : throw Corrupt();
 
     public readonly string Text() => Encoding.UTF8.GetString(_value);
 
     public readonly ReadOnlySpan<byte> Bytes() => _value;
 
-    public readonly UInt128 Id() => _value.Length == 16 ? BinaryPrimitives.ReadUInt128BigEndian(_value) : throw Damaged();
+    public readonly UInt128 Id() => _value.Length == 16 ? BinaryPrimitives.ReadUInt128BigEndian(_value) : throw Corrupt();
 
     /// <summary>Returns a reader for the nested message in the current field.</summary>
     public readonly RecordReader Message() => new(_value, position: 0);
@@ -89,7 +89,7 @@ internal ref struct RecordReader
         {
             if (_position == _bytes.Length)
             {
-                throw Damaged();
+                throw Corrupt();
             }
 
             var next = _bytes[_position++];
@@ -100,8 +100,8 @@ internal ref struct RecordReader
             }
         }
 
-        throw Damaged();
+        throw Corrupt();
     }
 
-    public static MetadataFormatException Damaged() => new("A metadata record is corrupt: a field is truncated or invalid.");
+    public static MetadataFormatException Corrupt() => new("A metadata record is corrupt: a field is truncated or invalid.");
 }

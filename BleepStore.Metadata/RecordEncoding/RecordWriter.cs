@@ -16,7 +16,7 @@ internal sealed class RecordWriter
     public RecordWriter Begin()
     {
         _length = 0;
-        Room(1)[0] = RecordFormat.Version;
+        GetSpan(1)[0] = RecordFormat.Version;
         _length = 1;
         return this;
     }
@@ -54,7 +54,7 @@ internal sealed class RecordWriter
             Tag(field, RecordFormat.Bytes);
             var count = Encoding.UTF8.GetByteCount(value);
             VarInt((ulong)count);
-            _length += Encoding.UTF8.GetBytes(value, Room(count));
+            _length += Encoding.UTF8.GetBytes(value, GetSpan(count));
         }
     }
 
@@ -65,7 +65,7 @@ internal sealed class RecordWriter
         {
             Tag(field, RecordFormat.Bytes);
             VarInt((ulong)value.Length);
-            value.CopyTo(Room(value.Length));
+            value.CopyTo(GetSpan(value.Length));
             _length += value.Length;
         }
     }
@@ -85,7 +85,7 @@ internal sealed class RecordWriter
     public int BeginMessage(int field)
     {
         Tag(field, RecordFormat.Bytes);
-        Room(1)[0] = 0;
+        GetSpan(1)[0] = 0;
         return ++_length;
     }
 
@@ -100,20 +100,20 @@ internal sealed class RecordWriter
         }
 
         // Only one byte was reserved for the length, so shift the message to fit a longer prefix.
-        Span<byte> prefix = stackalloc byte[RecordFormat.LongestVarInt];
+        Span<byte> prefix = stackalloc byte[RecordFormat.MaxVarIntBytes];
         var size = RecordFormat.WriteVarInt(prefix, (ulong)length);
-        Room(size - 1);
+        GetSpan(size - 1);
         _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start - 1 + size));
         prefix[..size].CopyTo(_buffer.AsSpan(start - 1));
         _length += size - 1;
     }
 
     /// <summary>Writes an untagged varint in a packed field.</summary>
-    public void VarInt(ulong value) => _length += RecordFormat.WriteVarInt(Room(RecordFormat.LongestVarInt), value);
+    public void VarInt(ulong value) => _length += RecordFormat.WriteVarInt(GetSpan(RecordFormat.MaxVarIntBytes), value);
 
     private void Tag(int field, int kind) => VarInt(((ulong)field << 1) | (uint)kind);
 
-    private Span<byte> Room(int count)
+    private Span<byte> GetSpan(int count)
     {
         if (_buffer.Length - _length < count)
         {
@@ -137,7 +137,7 @@ internal static class RecordFormat
     public const int Bytes = 1;
 
     /// <summary>The maximum size of a varint in bytes.</summary>
-    public const int LongestVarInt = 10;
+    public const int MaxVarIntBytes = 10;
 
     /// <summary>Writes a base-128 varint, least significant group first, and returns its size.</summary>
     public static int WriteVarInt(Span<byte> target, ulong value)

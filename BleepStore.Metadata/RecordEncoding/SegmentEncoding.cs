@@ -29,7 +29,7 @@ internal static class SegmentEncoding
             {
                 case 1: kind = (SegmentKind)reader.Int32(); break;
                 case 2: id = reader.Id(); break;
-                case 3: backend = Names.Of(reader.Bytes()); break;
+                case 3: backend = InternedStrings.Of(reader.Bytes()); break;
                 case 4: locator = reader.Text(); break;
                 case 5: length = reader.Number(); break;
                 case 6: stored = reader.Number(); break;

@@ -7,15 +7,15 @@ namespace BleepStore.Metadata.Shared;
 /// it changes. The copier rereads those keys until few remain, then briefly pauses writers to finish.
 /// </summary>
 #pragma warning disable CA1001 // The caller owns and disposes the copy.
-internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider time, long id)
+internal sealed class RowCopier(IRowStore store, RowStoreRetryPolicy retries, TimeProvider time, long id)
 #pragma warning restore CA1001
 {
     private const int RowsPerPage = 1000;
-    private const int FewKeys = 50;
-    private const int MostRounds = 20;
+    private const int MaxFinalRoundKeys = 50;
+    private const int MaxRounds = 20;
 
-    private static readonly TimeSpan Refreshing = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
     private readonly RecordWriter _writer = new();
     private readonly CopiedRows _copy = new();
@@ -31,24 +31,24 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
         {
             var now = time.GetUtcNow();
             (_, _next) = await ChangeHeadAsync(
-                head => head.Copier is { } other && other.Id != id && !other.IsGone(now)
+                head => head.Copier is { } other && other.Id != id && !other.IsExpired(now)
                     ? throw new MetadataBusyException("Another process, such as a backup, is copying the metadata. Try again after it finishes.")
                     : head with { Copier = new Copier(id, now) },
                 [],
                 cancellationToken);
             _seenAt = time.GetTimestamp();
             await CopyAllAsync(cancellationToken);
-            for (var round = 0; await CatchUpAsync(cancellationToken) > FewKeys && round < MostRounds; round++)
+            for (var round = 0; await CatchUpAsync(cancellationToken) > MaxFinalRoundKeys && round < MaxRounds; round++)
             {
                 await RefreshAsync(cancellationToken);
             }
 
-            for (var isOneMoment = false; !isOneMoment;)
+            for (var isConsistent = false; !isConsistent;)
             {
                 // Reserving the head makes the other writers pause briefly.
-                var (head, version) = await ChangeHeadAsync(Own(head => head with { ReservedFor = id }), [], cancellationToken);
+                var (head, version) = await ChangeHeadAsync(RequireRegistration(head => head with { ReservedFor = id }), [], cancellationToken);
                 await CatchUpAsync(cancellationToken);
-                isOneMoment = (await retries.ReadAsync(store.ReadHeadAsync, cancellationToken))?.Version == version;
+                isConsistent = (await retries.ReadAsync(store.ReadHeadAsync, cancellationToken))?.Version == version;
                 _copy.Head = new HeadRow(version, (head with { ReservedFor = 0, Copier = null }).Encode(_writer));
             }
 
@@ -71,7 +71,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
     /// <summary>Builds the change log row that a commit writes while a copy is in progress.</summary>
     /// <param name="version">The head's version before the commit.</param>
     /// <param name="changes">The changed keys.</param>
-    public static KeyValuePair<RowKey, RowChange> Note(long version, IEnumerable<RowKey> changes, RecordWriter writer)
+    public static KeyValuePair<RowKey, RowChange> CreateChangeLogRow(long version, IEnumerable<RowKey> changes, RecordWriter writer)
     {
         writer.Begin();
         foreach (var key in changes)
@@ -79,7 +79,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
             writer.Bytes(1, key.Bytes);
         }
 
-        return new(RowKeys.Place(RowKind.Copied, version, 0), new RowChange(writer.Written.ToArray()));
+        return new(RowKeys.Sequenced(RowKind.Copied, version, 0), new RowChange(writer.Written.ToArray()));
     }
 
     private async ValueTask CopyAllAsync(CancellationToken cancellationToken)
@@ -121,17 +121,17 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
         var changed = new HashSet<RowKey>();
         for (var hasMore = true; hasMore;)
         {
-            var from = RowKeys.Place(RowKind.Copied, _next, 0);
+            var from = RowKeys.Sequenced(RowKind.Copied, _next, 0);
             var page = await retries.ReadAsync(token => store.ScanAsync(from, RowKeys.End(RowKind.Copied), RowsPerPage, token), cancellationToken);
-            foreach (var note in page.Rows)
+            foreach (var entry in page.Rows)
             {
-                var reader = RecordReader.Open(note.Value.Span);
+                var reader = RecordReader.Open(entry.Value.Span);
                 while (reader.Next(out _))
                 {
                     changed.Add(new RowKey(reader.Bytes().ToArray()));
                 }
 
-                _next = RowKeys.NumberOf(note.Key) + 1;
+                _next = RowKeys.NumberOf(entry.Key) + 1;
             }
 
             hasMore = page.HasMore && page.Rows.Count > 0;
@@ -148,9 +148,9 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
 
     private async ValueTask RefreshAsync(CancellationToken cancellationToken)
     {
-        if (time.GetElapsedTime(_seenAt) > Refreshing)
+        if (time.GetElapsedTime(_seenAt) > RenewalInterval)
         {
-            await ChangeHeadAsync(Own(head => head with { Copier = new Copier(id, time.GetUtcNow()) }), [], cancellationToken);
+            await ChangeHeadAsync(RequireRegistration(head => head with { Copier = new Copier(id, time.GetUtcNow()) }), [], cancellationToken);
             _seenAt = time.GetTimestamp();
         }
     }
@@ -160,7 +160,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
     {
         await ChangeHeadAsync(
             head => head with { Copier = head.Copier?.Id == id ? null : head.Copier, ReservedFor = head.ReservedFor == id ? 0 : head.ReservedFor }, [], cancellationToken);
-        var (first, end) = (RowKeys.First(RowKind.Copied), RowKeys.Place(RowKind.Copied, _next, 0));
+        var (first, end) = (RowKeys.First(RowKind.Copied), RowKeys.Sequenced(RowKind.Copied, _next, 0));
         var page = new RowPage([], HasMore: true);
         while (page.HasMore)
         {
@@ -184,7 +184,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
         }
     }
 
-    private Func<SharedHead, SharedHead> Own(Func<SharedHead, SharedHead> change) => head => head.Copier?.Id == id
+    private Func<SharedHead, SharedHead> RequireRegistration(Func<SharedHead, SharedHead> change) => head => head.Copier?.Id == id
         ? change(head)
         : throw new MetadataUnavailableException(
             "Another server canceled the metadata copy. Check that all servers run the same release and that their clocks are synchronized.", outcomeUnknown: false);
@@ -204,7 +204,7 @@ internal sealed class RowCopier(IRowStore store, Retries retries, TimeProvider t
                 return (next, version);
             }
 
-            await Task.Delay(Pause, time, cancellationToken);
+            await Task.Delay(RetryDelay, time, cancellationToken);
         }
     }
 }

@@ -12,7 +12,7 @@ internal readonly struct RowKey(byte[] bytes) : IEquatable<RowKey>, IComparable<
     public RowKey Next() => With(0);
 
     /// <summary>Returns an upper bound for all keys with this prefix. The byte 0xFF never occurs in UTF-8.</summary>
-    public RowKey PastAll() => With(byte.MaxValue);
+    public RowKey PrefixEnd() => With(byte.MaxValue);
 
     /// <inheritdoc/>
     public int CompareTo(RowKey other) => Bytes.AsSpan().SequenceCompareTo(other.Bytes);

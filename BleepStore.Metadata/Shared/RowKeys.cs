@@ -94,7 +94,7 @@ internal static class RowKeys
     public static RowKey InlineBody(UInt128 blobId) => Begin(RowKind.InlineBody).Id(blobId).Build();
 
     /// <summary>Builds the key of a row ordered by command sequence and ordinal.</summary>
-    public static RowKey Place(RowKind kind, long sequence, int ordinal) => Begin(kind).Number(sequence).Number(ordinal).Build();
+    public static RowKey Sequenced(RowKind kind, long sequence, int ordinal) => Begin(kind).Number(sequence).Number(ordinal).Build();
 
     public static RowKey Account(string id) => Begin(RowKind.Account).Last(id).Build();
 

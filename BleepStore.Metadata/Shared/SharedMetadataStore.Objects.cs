@@ -10,7 +10,7 @@ internal sealed partial class SharedMetadataStore
 {
     /// <inheritdoc/>
     public ValueTask<BucketRecord?> FindBucketAsync(string bucket, CancellationToken cancellationToken)
-        => FindKnownAsync(Current.Known.Buckets, bucket, RowKeys.Bucket(bucket), static value => BucketRecordEncoding.Decode(value.Span), cancellationToken);
+        => FindCachedAsync(Current.Caches.Buckets, bucket, RowKeys.Bucket(bucket), static value => BucketRecordEncoding.Decode(value.Span), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<BucketRecord>> ListBucketsAsync(
@@ -20,7 +20,7 @@ internal sealed partial class SharedMetadataStore
         var from = after is not null && RowKeys.Bucket(after).Next() is var next && next.CompareTo(start) > 0 ? next : start;
         return ListAsync(
             from,
-            prefix.Length == 0 ? RowKeys.End(RowKind.Bucket) : start.PastAll(),
+            prefix.Length == 0 ? RowKeys.End(RowKind.Bucket) : start.PrefixEnd(),
             limit,
             static row => BucketRecordEncoding.Decode(row.Value.Span),
             cancellationToken,
@@ -76,7 +76,7 @@ internal sealed partial class SharedMetadataStore
             }
 
             var from = RowKeys.OfKey(RowKind.Version, bucketId, key);
-            var newest = await ListAsync(from, from.PastAll(), 1, row => ObjectRecordEncoding.Decode(row.Value.Span, key), cancellationToken);
+            var newest = await ListAsync(from, from.PrefixEnd(), 1, row => ObjectRecordEncoding.Decode(row.Value.Span, key), cancellationToken);
             if (newest is not [{ IsDeleteMarker: false }])
             {
                 return newest.FirstOrDefault();
@@ -88,7 +88,7 @@ internal sealed partial class SharedMetadataStore
 
     /// <inheritdoc/>
     public async ValueTask<ObjectPage> ListObjectsAsync(long bucketId, ListQuery query, CancellationToken cancellationToken)
-        => await WalkAsync(
+        => await RunListingAsync(
             Current.Rows,
             rows => PrefixListing.ListObjects(
                 new RowCursor<ObjectRecord>(rows, _retries, RowKind.Object, bucketId, Expected(query.Limit), static (value, key) => ObjectRecordEncoding.Decode(value.Span, key)), query),
@@ -102,7 +102,7 @@ internal sealed partial class SharedMetadataStore
         try
         {
             var marker = query is { KeyMarker: { } key, VersionIdMarker: { } versionId } ? await FindVersionAsync(bucketId, key, versionId, cancellationToken) : null;
-            return await WalkAsync(
+            return await RunListingAsync(
                 snapshot ?? Current.Rows,
                 rows => PrefixListing.ListVersions(new VersionCursor(Rows(rows, RowKind.Object), Rows(rows, RowKind.Version)), query, marker),
                 cancellationToken);
@@ -122,12 +122,12 @@ internal sealed partial class SharedMetadataStore
     private static int Expected(int limit) => limit == int.MaxValue ? limit : limit + 1;
 
     /// <summary>Runs a blocking listing on a dedicated thread, subject to a concurrency limit.</summary>
-    private async ValueTask<T> WalkAsync<T>(IRowReader rows, Func<IRowReader, T> walk, CancellationToken cancellationToken)
+    private async ValueTask<T> RunListingAsync<T>(IRowReader rows, Func<IRowReader, T> walk, CancellationToken cancellationToken)
     {
         await _listings.WaitAsync(cancellationToken);
         try
         {
-            return await Waiting.OnItsOwnThreadAsync(() => walk(rows), cancellationToken);
+            return await Blocking.RunOnDedicatedThreadAsync(() => walk(rows), cancellationToken);
         }
         finally
         {
@@ -146,7 +146,7 @@ internal sealed partial class SharedMetadataStore
             return found.Version?.VersionId == versionId ? found : default;
         }
 
-        for (var look = 0; look < 2; look++)
+        for (var attempt = 0; attempt < 2; attempt++)
         {
             var rows = await Current.WithCompanions.ReadAsync([RowKeys.Object(bucketId, key), RowKeys.VersionOrder(bucketId, key, versionId)], cancellationToken);
             if (rows[0].Value is { } value && ObjectRecordEncoding.Decode(value.Span, key) is var current && current.VersionId == versionId)
@@ -167,7 +167,7 @@ internal sealed partial class SharedMetadataStore
     private async ValueTask<(ObjectRecord? Version, ReadOnlyMemory<byte>? Companion)> FindVersionRowAsync(
         long bucketId, string key, long order, CancellationToken cancellationToken)
     {
-        for (var look = 0; look < 2; look++)
+        for (var attempt = 0; attempt < 2; attempt++)
         {
             var rows = await Current.WithCompanions.ReadAsync([RowKeys.Object(bucketId, key), RowKeys.Version(bucketId, key, order)], cancellationToken);
             if (rows[0].Value is { } value && ObjectRecordEncoding.Decode(value.Span, key) is var current && current.Order == order)

@@ -57,7 +57,7 @@ internal static class SharedRecords
                 case 3: order = reader.Number(); break;
                 case 4: uploadId = reader.Text(); break;
                 case 5: part = reader.Int32(); break;
-                case 6: backend = Names.Of(reader.Bytes()); break;
+                case 6: backend = InternedStrings.Of(reader.Bytes()); break;
             }
         }
 
@@ -105,7 +105,7 @@ internal static class SharedRecords
         => (UploadRecordEncoding.Decode(bytes[TimeBytes..]), BinaryPrimitives.ReadInt64BigEndian(bytes));
 
     /// <summary>Encodes a reference to an open upload.</summary>
-    public static ReadOnlySpan<byte> EncodePlace(RecordWriter writer, UploadRecord upload)
+    public static ReadOnlySpan<byte> EncodeUploadReference(RecordWriter writer, UploadRecord upload)
     {
         writer.Begin();
         writer.Number(1, upload.BucketId);
@@ -115,7 +115,7 @@ internal static class SharedRecords
     }
 
     /// <summary>Decodes an upload reference into the upload's row key.</summary>
-    public static RowKey DecodePlace(ReadOnlySpan<byte> bytes)
+    public static RowKey DecodeUploadReference(ReadOnlySpan<byte> bytes)
     {
         var (bucketId, key, uploadId) = (0L, "", "");
         for (var reader = RecordReader.Open(bytes); reader.Next(out var field);)

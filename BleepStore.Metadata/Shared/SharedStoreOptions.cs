@@ -10,13 +10,13 @@ internal sealed record SharedStoreOptions
     public bool IsReadOnly { get; init; }
 
     /// <summary>How long to retry a database request before failing.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(8);
+    public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(8);
 
-    /// <summary>Overrides <see cref="Patience"/> while the store is opening, when the database may still be starting.</summary>
-    public TimeSpan? OpeningPatience { get; init; }
+    /// <summary>Overrides <see cref="RetryTimeout"/> while the store is opening, when the database may still be starting.</summary>
+    public TimeSpan? OpenTimeout { get; init; }
 
     /// <summary>The cache TTL for buckets, accounts, credentials and identities. Changes by other servers can take this long to appear.</summary>
-    public TimeSpan KnownRowsAge { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan CacheTtl { get; init; } = TimeSpan.FromSeconds(1);
 
     public int QueueLimit { get; init; } = 10_000;
 

@@ -66,7 +66,7 @@ internal sealed class SpaceFiller : IDisposable
     {
         try
         {
-            using var file = DirectoryLock.OpenPrivate(_path, FileMode.Open, FileShare.ReadWrite | FileShare.Delete);
+            using var file = MetadataFiles.OpenPrivate(_path, FileMode.Open, FileShare.ReadWrite | FileShare.Delete);
             var bytes = new byte[(int)Math.Min(StepSize, _sizeBytes)];
             var random = new Random();
             do

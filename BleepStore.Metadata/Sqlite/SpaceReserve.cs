@@ -19,13 +19,13 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     public bool IsMissing => _isMissing;
 
     /// <summary>The space needed to restore the reserve, or 0 if it exists.</summary>
-    public long OwedBytes => _isMissing ? sizeBytes : 0;
+    public long DeficitBytes => _isMissing ? sizeBytes : 0;
 
     /// <summary>Bytes free on the file system.</summary>
     public long FreeBytes => measureFreeBytes?.Invoke() ?? new DriveInfo(directory).AvailableFreeSpace;
 
     /// <summary>Validates the reserve at startup and recreates it, space permitting, if it is missing or not fully allocated.</summary>
-    public void Renew()
+    public void Initialize()
     {
         if (sizeBytes > 0 && File.Exists(_path) && !SpaceFiller.IsFilled(_path, sizeBytes))
         {
@@ -83,18 +83,18 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     private bool TryCreate()
     {
         // Rename after preallocating, so that a file with the final name always has its space.
-        var unfinished = _path + ".new";
+        var temporary = _path + ".new";
         try
         {
-            using (DirectoryLock.CreatePrivate(unfinished, FileShare.None, sizeBytes))
+            using (MetadataFiles.CreatePrivate(temporary, FileShare.None, sizeBytes))
             {
             }
 
-            File.Move(unfinished, _path);
+            File.Move(temporary, _path);
         }
         catch (IOException)
         {
-            File.Delete(unfinished);
+            File.Delete(temporary);
             return false;
         }
 

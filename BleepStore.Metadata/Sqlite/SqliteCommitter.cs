@@ -25,7 +25,7 @@ internal sealed class SqliteCommitter
     private readonly Action<string> _fatal;
     private readonly TimeSpan _batchTime;
     private readonly TimeProvider _time;
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<PendingCommand> _batch = new(BatchCount);
     private long _published;
     private volatile Exception? _failure;
@@ -48,10 +48,10 @@ internal sealed class SqliteCommitter
     public long PublishedSequence => Volatile.Read(ref _published);
 
     /// <summary>Completes when the queue is closed and drained.</summary>
-    public Task Ended => _ended.Task;
+    public Task Completion => _completion.Task;
 
     /// <summary>The first corruption error that a command encountered, if any.</summary>
-    public SqliteEngineException? Corruption { get; private set; }
+    public SqliteException? Corruption { get; private set; }
 
     /// <summary>Throws if the committer has failed or stopped.</summary>
     public void CheckHealth()
@@ -61,7 +61,7 @@ internal sealed class SqliteCommitter
             throw new MetadataUnavailableException("The metadata store has stopped accepting writes.", outcomeUnknown: false, failure);
         }
 
-        if (_ended.Task.IsCompleted)
+        if (_completion.Task.IsCompleted)
         {
             throw new MetadataUnavailableException("The metadata store is closed.", outcomeUnknown: false);
         }
@@ -86,7 +86,7 @@ internal sealed class SqliteCommitter
 #pragma warning disable CA1031 // Top-level handler: the error is reported and the process exits.
         catch (Exception error)
         {
-            Die("The metadata committer failed", error);
+            FailPermanently("The metadata committer failed", error);
         }
 #pragma warning restore CA1031
 
@@ -101,7 +101,7 @@ internal sealed class SqliteCommitter
             while (_queue.Take(_batch, BatchCount, BatchBytes));
         }
 
-        _ended.TrySetResult();
+        _completion.TrySetResult();
     }
 
     private void RunBatch()
@@ -134,7 +134,7 @@ internal sealed class SqliteCommitter
 
         var hadReserve = !_reserve.IsMissing;
         var error = TryCommit([pending], out _);
-        if (error is SqliteEngineException { IsFull: true } && _reserve.IsMissing && pending.FreesSpace && _failure is null)
+        if (error is SqliteException { IsFull: true } && _reserve.IsMissing && pending.FreesSpace && _failure is null)
         {
             if (!hadReserve)
             {
@@ -147,8 +147,8 @@ internal sealed class SqliteCommitter
 
         if (error is not null)
         {
-            var told = (error as SqliteEngineException)?.ToPublic() ?? error;
-            pending.Fail(_failure is not null ? Unavailable(error, outcomeUnknown: true) : told);
+            var publicError = (error as SqliteException)?.ToPublic() ?? error;
+            pending.Fail(_failure is not null ? Unavailable(error, outcomeUnknown: true) : publicError);
         }
     }
 
@@ -161,7 +161,7 @@ internal sealed class SqliteCommitter
         try
         {
             transaction.Begin();
-            var begun = _time.GetTimestamp();
+            var started = _time.GetTimestamp();
             do
             {
                 transaction.BeginCommand();
@@ -169,7 +169,7 @@ internal sealed class SqliteCommitter
                 transaction.EndCommand();
                 applied++;
             }
-            while (applied < commands.Length && _time.GetElapsedTime(begun) < _batchTime);
+            while (applied < commands.Length && _time.GetElapsedTime(started) < _batchTime);
 
             transaction.Flush();
             committing = true;
@@ -195,15 +195,15 @@ internal sealed class SqliteCommitter
 
     private Exception Undo(Exception error, bool committing, ReadOnlySpan<PendingCommand> commands)
     {
-        if (error is SqliteEngineException { IsDamage: true } corruption)
+        if (error is SqliteException { IsCorruption: true } corruption)
         {
             Corruption ??= corruption;
         }
 
-        if (error is SqliteEngineException engine && (engine.IsFailedSync || (committing && engine.IsInputOutput)))
+        if (error is SqliteException engine && (engine.IsFailedSync || (committing && engine.IsIOError)))
         {
             // The WAL may or may not contain the commit. Only a restart can determine that, so report an unknown outcome.
-            Die("Metadata could not be made durable", error);
+            FailPermanently("Metadata could not be made durable", error);
             foreach (var pending in commands)
             {
                 pending.Fail(Unavailable(error, outcomeUnknown: true));
@@ -216,13 +216,13 @@ internal sealed class SqliteCommitter
         {
             _writer.Transaction.Rollback();
         }
-        catch (SqliteEngineException rollback)
+        catch (SqliteException rollback)
         {
-            Die("A metadata transaction could not be rolled back", rollback);
+            FailPermanently("A metadata transaction could not be rolled back", rollback);
             return error;
         }
 
-        if (error is SqliteEngineException { IsFull: true })
+        if (error is SqliteException { IsFull: true })
         {
             _reserve.Release();
         }
@@ -238,7 +238,7 @@ internal sealed class SqliteCommitter
             var more = true;
             for (var round = 0; !_reserve.TryRestore() && more && round < RecoveryRounds; round++)
             {
-                more = _writer.GiveBack();
+                more = _writer.ReleaseFreePages();
             }
 
             _reserve.TryRestore();
@@ -256,17 +256,17 @@ internal sealed class SqliteCommitter
         {
             work();
         }
-        catch (SqliteEngineException error) when (error.IsFailedSync)
+        catch (SqliteException error) when (error.IsFailedSync)
         {
-            Die("Metadata could not be made durable", error);
+            FailPermanently("Metadata could not be made durable", error);
         }
-        catch (SqliteEngineException)
+        catch (SqliteException)
         {
             // No data is lost: it stays in the WAL until the next checkpoint.
         }
     }
 
-    private void Die(string what, Exception error)
+    private void FailPermanently(string what, Exception error)
     {
         _failure = error;
         _queue.Close(Unavailable(error, outcomeUnknown: false));

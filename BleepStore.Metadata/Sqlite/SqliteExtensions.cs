@@ -43,11 +43,11 @@ internal static class SqliteExtensions
             : throw new MetadataFormatException("A metadata row is damaged: its blob ID is invalid.");
 
     /// <summary>Converts an error to the store's public exception for a command that was definitely not applied.</summary>
-    public static Exception ToPublic(this SqliteEngineException error)
+    public static Exception ToPublic(this SqliteException error)
         => error.IsFull
             ? new MetadataFullException("The metadata disk is full.", error)
             : new MetadataUnavailableException(
-                error.IsDamage ? $"The metadata database is damaged ({error.Message})." : "The metadata could not be read or written.",
+                error.IsCorruption ? $"The metadata database is damaged ({error.Message})." : "The metadata could not be read or written.",
                 outcomeUnknown: false,
                 error);
 }

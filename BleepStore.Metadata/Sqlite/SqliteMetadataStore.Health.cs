@@ -17,7 +17,7 @@ public sealed partial class SqliteMetadataStore
     private readonly TimeProvider _time = TimeProvider.System;
     private Task _scan = Task.CompletedTask;
     private long? _scanStartedAt;
-    private volatile SqliteEngineException? _scanCorruption;
+    private volatile SqliteException? _scanCorruption;
 
     /// <inheritdoc/>
     public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
@@ -77,6 +77,6 @@ public sealed partial class SqliteMetadataStore
     {
         using var statement = new SqliteStatement(database, "PRAGMA quick_check(1)");
         var result = statement.First(static row => row.Text(0)) ?? "no result";
-        return result == "ok" ? true : throw new SqliteEngineException(raw.SQLITE_CORRUPT, result);
+        return result == "ok" ? true : throw new SqliteException(raw.SQLITE_CORRUPT, result);
     }
 }

@@ -15,21 +15,21 @@ public sealed partial class SqliteMetadataStore
     /// <inheritdoc/>
     public ValueTask<IdentityRecord?> FindIdentityAsync(string accountId, IdentityKind kind, string name, CancellationToken cancellationToken)
     {
-        var key = KnownRows.IdentityKey(accountId, kind, name);
-        if (_known.Identities.TryFind(key, out var known) && _disposed == 0 && !cancellationToken.IsCancellationRequested)
+        var key = RowCaches.IdentityKey(accountId, kind, name);
+        if (_caches.Identities.TryFind(key, out var cached) && _disposed == 0 && !cancellationToken.IsCancellationRequested)
         {
-            return ValueTask.FromResult<IdentityRecord?>(known);
+            return ValueTask.FromResult<IdentityRecord?>(cached);
         }
 
         return ReadAsync(
-            (cache: _known.Identities, key, accountId, kind, name),
+            (cache: _caches.Identities, key, accountId, kind, name),
             static (queries, row) =>
             {
                 var epoch = row.cache.Epoch;
                 var found = queries.Identities.Find(row.accountId, row.kind, row.name);
                 if (found is not null)
                 {
-                    row.cache.Keep(row.key, found, epoch);
+                    row.cache.Add(row.key, found, epoch);
                 }
 
                 return found;

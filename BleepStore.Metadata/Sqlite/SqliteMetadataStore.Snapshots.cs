@@ -12,7 +12,7 @@ public sealed partial class SqliteMetadataStore
         (_path, _reserve, StoreId) = (live._path, live._reserve, live.StoreId);
         _queue = new CommandQueue(limit: 0, bytesLimit: 0);
         _queue.Close(new MetadataUnavailableException("A metadata snapshot is read-only.", outcomeUnknown: false));
-        _readers = new SqliteReaders<SqliteQueries>(_path, static database => new SqliteQueries(database), isReadOnly: live._writer is null, isFrozen: true);
+        _readers = new SqliteReaders<SqliteQueries>(_path, static database => new SqliteQueries(database), isReadOnly: live._writer is null, isSnapshot: true);
         _snapshotOf = live;
         live._writer?.CountSnapshots(1);
     }

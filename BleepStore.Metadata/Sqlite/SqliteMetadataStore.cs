@@ -18,7 +18,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     private readonly LockFile? _lock;
     private readonly SqliteWriter? _writer;
     private readonly SpaceReserve _reserve;
-    private readonly KnownRows _known = new();
+    private readonly RowCaches _caches = new();
     private readonly CommandQueue _queue;
     private readonly SqliteCommitter? _committer;
     private long _sequenceWhenOpened;
@@ -33,11 +33,11 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     public SqliteMetadataStore(SqliteMetadataOptions options, Action<string>? crashPoint = null, Action<string>? fatal = null)
     {
         _time = options.Time;
-        _lock = DirectoryLock.Acquire(options.Path);
+        _lock = MetadataFiles.LockDirectory(options.Path);
         try
         {
             _path = Path.Combine(Path.GetFullPath(options.Path), options.FileName);
-            SqliteJournal.CheckPresent(_path);
+            SqliteWal.CheckPresent(_path);
             _readers = new SqliteReaders<SqliteQueries>(_path, static database => new SqliteQueries(database), options.IsReadOnly);
             if (options.IsReadOnly)
             {
@@ -49,13 +49,13 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
                 return;
             }
 
-            using (DirectoryLock.OpenPrivate(_path, FileMode.OpenOrCreate, FileShare.ReadWrite))
+            using (MetadataFiles.OpenPrivate(_path, FileMode.OpenOrCreate, FileShare.ReadWrite))
             {
             }
 
             _reserve = new SpaceReserve(Path.GetFullPath(options.Path), options.ReserveBytes, options.MeasureFreeBytes);
-            _reserve.Renew();
-            SqliteJournal.MakeTrue(_path);
+            _reserve.Initialize();
+            SqliteWal.Recover(_path);
             _queue = new CommandQueue(options.QueueLimit, options.QueueBytesLimit);
             _writer = OpenWriter(options);
             StoreId = _writer.ReadStoreId();
@@ -66,7 +66,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
             _writer?.Dispose();
             _reserve?.Dispose();
             _lock?.Dispose();
-            if (error is SqliteEngineException engine)
+            if (error is SqliteException engine)
             {
                 throw engine.ToPublic();
             }
@@ -91,7 +91,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     public long PublishedSequence => _committer?.PublishedSequence ?? _sequenceWhenOpened;
 
     /// <inheritdoc/>
-    public long? FreeBytes => _reserve.FreeBytes - _reserve.OwedBytes;
+    public long? FreeBytes => _reserve.FreeBytes - _reserve.DeficitBytes;
 
     /// <inheritdoc/>
     public int MaxInlineBytes => 64 << 10;
@@ -107,7 +107,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<BucketRecord?> FindBucketAsync(string bucket, CancellationToken cancellationToken)
-        => FindKnownAsync(_known.Buckets, bucket, static (queries, name) => queries.FindBucket(name), cancellationToken);
+        => FindCachedAsync(_caches.Buckets, bucket, static (queries, name) => queries.FindBucket(name), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<BucketRecord>> ListBucketsAsync(
@@ -196,7 +196,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<AccountRecord?> FindAccountAsync(string accountId, CancellationToken cancellationToken)
-        => FindKnownAsync(_known.Accounts, accountId, static (queries, id) => queries.FindAccount(id), cancellationToken);
+        => FindCachedAsync(_caches.Accounts, accountId, static (queries, id) => queries.FindAccount(id), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<AccountRecord?> FindAccountByEmailAsync(string email, CancellationToken cancellationToken)
@@ -204,7 +204,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<CredentialRecord?> FindCredentialAsync(string accessKey, CancellationToken cancellationToken)
-        => FindKnownAsync(_known.Credentials, accessKey, static (queries, key) => queries.FindCredential(key), cancellationToken);
+        => FindCachedAsync(_caches.Credentials, accessKey, static (queries, key) => queries.FindCredential(key), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<CredentialRecord>> ListCredentialsAsync(string? after, int limit, CancellationToken cancellationToken)
@@ -256,7 +256,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
         _queue.Close(new MetadataUnavailableException("The metadata store is closed.", outcomeUnknown: false));
         if (_committer is not null)
         {
-            await _committer.Ended;
+            await _committer.Completion;
         }
 
         _readers.Dispose();
@@ -270,13 +270,13 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
         _snapshotOf?._writer?.CountSnapshots(-1);
     }
 
-    private ValueTask<TRow?> FindKnownAsync<TRow>(
+    private ValueTask<TRow?> FindCachedAsync<TRow>(
         RowCache<TRow> cache, string key, Func<SqliteQueries, string, TRow?> read, CancellationToken cancellationToken)
         where TRow : class
     {
-        if (cache.TryFind(key, out var known) && _disposed == 0 && !cancellationToken.IsCancellationRequested)
+        if (cache.TryFind(key, out var cached) && _disposed == 0 && !cancellationToken.IsCancellationRequested)
         {
-            return ValueTask.FromResult<TRow?>(known);
+            return ValueTask.FromResult<TRow?>(cached);
         }
 
         return ReadAsync(
@@ -287,7 +287,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
                 var found = row.read(queries, row.key);
                 if (found is not null)
                 {
-                    row.cache.Keep(row.key, found, epoch);
+                    row.cache.Add(row.key, found, epoch);
                 }
 
                 return found;
@@ -312,11 +312,11 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     {
         try
         {
-            return new SqliteWriter(_path, options, _known);
+            return new SqliteWriter(_path, options, _caches);
         }
-        catch (SqliteEngineException error) when (error.IsFull && _reserve.Release())
+        catch (SqliteException error) when (error.IsFull && _reserve.Release())
         {
-            return new SqliteWriter(_path, options, _known);
+            return new SqliteWriter(_path, options, _caches);
         }
     }
 

@@ -142,7 +142,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     public bool HasObjects(long bucketId) => _hasObjects.Bind(bucketId).First(row => row.Int64(0) != 0);
 
     public ObjectPage ListObjects(long bucketId, ListQuery query)
-        => OneState(
+        => ReadConsistently(
             () => PrefixListing.ListObjects(
                 new SqliteCursor<ObjectRecord>(_objectRows, bucketId, hasUploadId: false, (row, key)
                     => ObjectRecordEncoding.Decode(row.Bytes(1), key)),
@@ -151,11 +151,11 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
 
     /// <summary>A version or delete marker by its id, current or not.</summary>
     public ObjectRecord? FindVersion(long bucketId, string key, string versionId)
-        => OneState(() => FindAnyVersion(bucketId, key, versionId));
+        => ReadConsistently(() => FindAnyVersion(bucketId, key, versionId));
 
     /// <summary>Finds a version and its inline body in one consistent read.</summary>
     public ObjectWithBody? FindVersionWithBody(long bucketId, string key, string versionId)
-        => OneState<ObjectWithBody?>(() => FindAnyVersion(bucketId, key, versionId) is not { } version ? null
+        => ReadConsistently<ObjectWithBody?>(() => FindAnyVersion(bucketId, key, versionId) is not { } version ? null
             : new ObjectWithBody(version, version.InlineSegment is { } segment ? FindInlineBody(segment.BlobId) : null));
 
     private ObjectRecord? FindAnyVersion(long bucketId, string key, string versionId)
@@ -163,14 +163,14 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
 
     /// <summary>A version or delete marker by its order, current or not.</summary>
     public ObjectRecord? FindVersion(long bucketId, string key, long order)
-        => OneState(() => FindObject(bucketId, key) is { } current && current.Order == order ? current : Versions.Find(bucketId, key, order));
+        => ReadConsistently(() => FindObject(bucketId, key) is { } current && current.Order == order ? current : Versions.Find(bucketId, key, order));
 
     /// <summary>The newest version or delete marker of a key.</summary>
     public ObjectRecord? FindLatestVersion(long bucketId, string key)
-        => OneState(() => FindObject(bucketId, key) ?? Versions.FindNewest(bucketId, key));
+        => ReadConsistently(() => FindObject(bucketId, key) ?? Versions.FindNewest(bucketId, key));
 
     public VersionPage ListVersions(long bucketId, VersionListQuery query)
-        => OneState(
+        => ReadConsistently(
             () =>
             {
                 var objects = new SqliteCursor<ObjectRecord>(_objectRows, bucketId, hasUploadId: false, (row, key)
@@ -186,7 +186,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
         => _upload.Bind(bucketId).BindKey(key).Bind(uploadId).First(row => UploadRecordEncoding.Decode(row.Bytes(0)));
 
     public UploadPage ListUploads(long bucketId, UploadListQuery query)
-        => OneState(
+        => ReadConsistently(
             () => PrefixListing.ListUploads(
                 new SqliteCursor<UploadRecord>(_uploadRows, bucketId, hasUploadId: true, (row, _)
                     => UploadRecordEncoding.Decode(row.Bytes(1))),
@@ -277,7 +277,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
         { Backend = row.Text(6) };
 
     /// <summary>Runs several reads against one snapshot. Uses a savepoint because the connection may already be in a transaction.</summary>
-    private T OneState<T>(Func<T> read, params ReadOnlySpan<SqliteStatement> rows)
+    private T ReadConsistently<T>(Func<T> read, params ReadOnlySpan<SqliteStatement> rows)
     {
         _begin.Run();
         try

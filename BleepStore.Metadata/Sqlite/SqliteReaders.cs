@@ -10,22 +10,22 @@ namespace BleepStore.Metadata.Sqlite;
 /// <param name="path">The database.</param>
 /// <param name="prepare">Prepares the queries for a new connection.</param>
 /// <param name="isReadOnly">True if the store is read-only and no file may be modified.</param>
-/// <param name="isFrozen">True to serve all queries from one snapshot on a single connection.</param>
-internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, TQueries> prepare, bool isReadOnly, bool isFrozen = false) : IDisposable
+/// <param name="isSnapshot">True to serve all queries from one snapshot on a single connection.</param>
+internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, TQueries> prepare, bool isReadOnly, bool isSnapshot = false) : IDisposable
     where TQueries : ISqliteQueries
 {
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
     // Twice the CPU count, to allow for queries blocked on I/O. SemaphoreSlim needs no disposal unless its wait handle is used.
 #pragma warning disable CA2213
-    private readonly SemaphoreSlim _turns = new(isFrozen ? 1 : Math.Max(4, 2 * Environment.ProcessorCount));
+    private readonly SemaphoreSlim _slots = new(isSnapshot ? 1 : Math.Max(4, 2 * Environment.ProcessorCount));
 #pragma warning restore CA2213
     private readonly ConcurrentStack<TQueries> _idle = [];
     private volatile bool _disposed;
-    private bool _hasFrozen;
+    private bool _snapshotStarted;
 
     /// <summary>The first corruption error that a query encountered, if any.</summary>
-    public SqliteEngineException? Corruption { get; private set; }
+    public SqliteException? Corruption { get; private set; }
 
     /// <summary>Runs a query on a pooled connection. Completes synchronously if one is available.</summary>
     public ValueTask<TResult> ReadAsync<TArgument, TResult>(
@@ -36,7 +36,7 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
             return ValueTask.FromCanceled<TResult>(cancellationToken);
         }
 
-        return TryTakeTurn() ? ReadNowAsync(argument, read) : WaitAndReadAsync(argument, read, cancellationToken);
+        return TryAcquireSlot() ? ReadNowAsync(argument, read) : WaitAndReadAsync(argument, read, cancellationToken);
     }
 
     /// <summary>Rejects new queries and lets running ones finish.</summary>
@@ -51,12 +51,12 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         }
     }
 
-    private bool TryTakeTurn() => _turns.Wait(0, CancellationToken.None);
+    private bool TryAcquireSlot() => _slots.Wait(0, CancellationToken.None);
 
     private async ValueTask<TResult> WaitAndReadAsync<TArgument, TResult>(
         TArgument argument, Func<TQueries, TArgument, TResult> read, CancellationToken cancellationToken)
     {
-        await _turns.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);
         return await ReadNowAsync(argument, read).ConfigureAwait(false);
     }
 
@@ -80,9 +80,9 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
                 Return(reader);
             }
         }
-        catch (SqliteEngineException error)
+        catch (SqliteException error)
         {
-            if (error.IsDamage)
+            if (error.IsCorruption)
             {
                 Corruption ??= error;
             }
@@ -95,14 +95,14 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         }
         finally
         {
-            _turns.Release();
+            _slots.Release();
         }
     }
 
     private TQueries Open()
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
-        if (_hasFrozen)
+        if (_snapshotStarted)
         {
             // A new connection would see a different snapshot.
             throw new MetadataUnavailableException("The metadata snapshot was lost after an error.", outcomeUnknown: false);
@@ -114,10 +114,10 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         try
         {
             database.Execute("PRAGMA wal_autocheckpoint=0; PRAGMA query_only=1; PRAGMA cache_size=-1024; PRAGMA temp_store=MEMORY;");
-            if (isFrozen)
+            if (isSnapshot)
             {
                 database.Execute("BEGIN");
-                _hasFrozen = true;
+                _snapshotStarted = true;
             }
 
             return prepare(database);
@@ -131,7 +131,7 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
 
     private void Return(TQueries reader)
     {
-        if (_disposed || reader.Database.InTransaction != isFrozen)
+        if (_disposed || reader.Database.InTransaction != isSnapshot)
         {
             reader.Database.Dispose();
             return;

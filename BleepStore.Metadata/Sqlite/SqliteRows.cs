@@ -61,7 +61,7 @@ internal sealed class SqliteRows(SqliteDatabase database)
     public SqliteStatement PutCompleted { get; } =
         database.Prepare("INSERT OR REPLACE INTO completed_uploads (upload_id, completed_at, record) VALUES (?, ?, ?)");
 
-    public SqliteStatement ForgetCompleted { get; } = database.Prepare(
+    public SqliteStatement DeleteExpiredCompleted { get; } = database.Prepare(
         """
         DELETE FROM completed_uploads WHERE upload_id IN
             (SELECT upload_id FROM completed_uploads WHERE completed_at < ? ORDER BY completed_at, upload_id LIMIT ?)
@@ -75,7 +75,7 @@ internal sealed class SqliteRows(SqliteDatabase database)
     public SqliteStatement ListOperations { get; } =
         database.Prepare("SELECT id, fingerprint, \"order\", outcome FROM operations WHERE \"order\" >= ? ORDER BY \"order\", id");
 
-    public SqliteStatement ForgetOperations { get; } = database.Prepare(
+    public SqliteStatement DeleteExpiredOperations { get; } = database.Prepare(
         "DELETE FROM operations WHERE id IN (SELECT id FROM operations WHERE \"order\" < ? ORDER BY \"order\", id LIMIT ?)");
 
     public SqliteStatement PutOwner { get; } = database.Prepare(

@@ -92,7 +92,7 @@ internal static class SqliteSchema
                 Create(database, newStoreId ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16)));
             }
         }
-        catch (SqliteEngineException error) when ((error.Code & 0xFF) == raw.SQLITE_NOTADB)
+        catch (SqliteException error) when ((error.Code & 0xFF) == raw.SQLITE_NOTADB)
         {
             throw new MetadataFormatException($"{path} is not a database.");
         }
@@ -121,7 +121,7 @@ internal static class SqliteSchema
                     $"{path} uses metadata format {format} from release {Release(database)}. This release supports formats up to {Format}."));
             }
         }
-        catch (SqliteEngineException error) when ((error.Code & 0xFF) == raw.SQLITE_NOTADB)
+        catch (SqliteException error) when ((error.Code & 0xFF) == raw.SQLITE_NOTADB)
         {
             throw new MetadataFormatException($"{path} is not a database.");
         }
@@ -138,14 +138,14 @@ internal static class SqliteSchema
                 $"""
                 BEGIN IMMEDIATE;
                 {string.Concat(Migrations[(format - 1)..])}
-                UPDATE meta SET release = '{OwnRelease}';
+                UPDATE meta SET release = '{CurrentRelease}';
                 PRAGMA user_version={Format};
                 COMMIT;
                 """));
         }
     }
 
-    private static string OwnRelease => typeof(SqliteSchema).Assembly.GetName().Version?.ToString(3) ?? "0.0.0";
+    private static string CurrentRelease => typeof(SqliteSchema).Assembly.GetName().Version?.ToString(3) ?? "0.0.0";
 
     private static void Create(SqliteDatabase database, string storeId)
     {
@@ -156,7 +156,7 @@ internal static class SqliteSchema
             BEGIN IMMEDIATE;
             {Tables}
             {string.Concat(Migrations)}
-            INSERT INTO meta (id, store_id, release, sequence, last_order, last_bucket_id) VALUES (1, '{storeId}', '{OwnRelease}', 0, 0, 0);
+            INSERT INTO meta (id, store_id, release, sequence, last_order, last_bucket_id) VALUES (1, '{storeId}', '{CurrentRelease}', 0, 0, 0);
             PRAGMA application_id={ApplicationId};
             PRAGMA user_version={Format};
             COMMIT;
@@ -170,7 +170,7 @@ internal static class SqliteSchema
             using var statement = new SqliteStatement(database, "SELECT release FROM meta");
             return statement.Step() ? statement.Text(0) : "unknown";
         }
-        catch (SqliteEngineException)
+        catch (SqliteException)
         {
             return "unknown";
         }

@@ -8,7 +8,7 @@ namespace BleepStore.Metadata.Sqlite;
 /// <summary>Row operations and counters for the outbox and dead letters.</summary>
 internal sealed partial class SqliteTransaction
 {
-    private const int EventsPerStretch = 64;
+    private const int EventsPerBatch = 64;
 
     private int ChangedRows => raw.sqlite3_changes(_database.Handle);
 
@@ -36,17 +36,17 @@ internal sealed partial class SqliteTransaction
     /// <summary>Deletes events, using one range delete when a batch is contiguous, as it usually is.</summary>
     public void DeleteEvents(ImmutableArray<(long Sequence, int Ordinal)> events)
     {
-        foreach (var stretch in events.Distinct().Order().Chunk(EventsPerStretch))
+        foreach (var batch in events.Distinct().Order().Chunk(EventsPerBatch))
         {
-            var ((from, fromOrdinal), (to, toOrdinal)) = (stretch[0], stretch[^1]);
-            if (_rows.ListEventIds.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal).All(stretch.Length, row => (row.Int64(0), row.Int32(1))).SequenceEqual(stretch))
+            var ((from, fromOrdinal), (to, toOrdinal)) = (batch[0], batch[^1]);
+            if (_rows.ListEventIds.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal).All(batch.Length, row => (row.Int64(0), row.Int32(1))).SequenceEqual(batch))
             {
                 Write(_rows.DeleteEvents.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal));
                 _meta = _meta with { Events = _meta.Events - ChangedRows };
                 continue;
             }
 
-            foreach (var (sequence, ordinal) in stretch)
+            foreach (var (sequence, ordinal) in batch)
             {
                 DeleteEvent(sequence, ordinal);
             }

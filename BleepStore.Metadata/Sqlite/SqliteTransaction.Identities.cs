@@ -22,13 +22,13 @@ internal sealed partial class SqliteTransaction
     {
         Write(_rows.PutIdentity.Bind(identity.AccountId).Bind((int)identity.Kind).Bind(IdentityRecord.KeyOf(identity.Name))
             .Bind(IdentityRecordEncoding.Encode(_writer, identity)));
-        _known.Identities.Change(KnownRows.IdentityKey(identity.AccountId, identity.Kind, identity.Name));
+        _caches.Identities.MarkChanged(RowCaches.IdentityKey(identity.AccountId, identity.Kind, identity.Name));
     }
 
     /// <inheritdoc/>
     public void DeleteIdentity(string accountId, IdentityKind kind, string name)
     {
         Write(_rows.DeleteIdentity.Bind(accountId).Bind((int)kind).Bind(IdentityRecord.KeyOf(name)));
-        _known.Identities.Change(KnownRows.IdentityKey(accountId, kind, name));
+        _caches.Identities.MarkChanged(RowCaches.IdentityKey(accountId, kind, name));
     }
 }

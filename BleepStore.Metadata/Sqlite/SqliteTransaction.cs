@@ -16,7 +16,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     private readonly SqliteDatabase _database;
     private readonly SqliteQueries _queries;
     private readonly SqliteRows _rows;
-    private readonly KnownRows _known;
+    private readonly RowCaches _caches;
     private readonly RecordWriter _writer = new();
     private readonly Dictionary<string, BucketRecord> _buckets = [];
     private readonly Dictionary<long, BucketCounters> _counters = [];
@@ -28,9 +28,9 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     private bool _commandWrote;
     private bool _batchWrote;
 
-    public SqliteTransaction(SqliteDatabase database, KnownRows known)
+    public SqliteTransaction(SqliteDatabase database, RowCaches known)
     {
-        _known = known;
+        _caches = known;
         _database = database;
         _queries = new SqliteQueries(database);
         _rows = new SqliteRows(database);
@@ -85,7 +85,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     public void Commit()
     {
         _rows.Commit.Run();
-        _known.ForgetChanged();
+        _caches.InvalidateChanged();
         _committed = _meta;
         _counters.Clear();
         _backends.Clear();
@@ -132,7 +132,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         var bucket = _queries.FindBucket(name);
         if (bucket is not null)
         {
-            Remember(bucket);
+            CacheBucket(bucket);
         }
 
         return bucket;
@@ -144,8 +144,8 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         Write(_rows.PutBucket.Bind(bucket.Name).Bind(bucket.BucketId).Bind(bucket.OwnerId)
             .Bind(BucketRecordEncoding.Encode(_writer, bucket)));
         Write(_rows.PutCounters.Bind(bucket.BucketId));
-        _known.Buckets.Change(bucket.Name);
-        Remember(bucket);
+        _caches.Buckets.MarkChanged(bucket.Name);
+        CacheBucket(bucket);
     }
 
     /// <inheritdoc/>
@@ -155,7 +155,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         _counters.Remove(bucket.BucketId);
         Write(_rows.DeleteBucket.Bind(bucket.Name));
         Write(_rows.DeleteCounters.Bind(bucket.BucketId));
-        _known.Buckets.Change(bucket.Name);
+        _caches.Buckets.MarkChanged(bucket.Name);
     }
 
     /// <inheritdoc/>
@@ -245,7 +245,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
             .Bind(CompletedUploadRecordEncoding.Encode(_writer, completed)));
 
     /// <inheritdoc/>
-    public void ForgetCompletedUploads(DateTimeOffset before, int limit) => Write(_rows.ForgetCompleted.Bind(before.UtcTicks).Bind(limit));
+    public void ForgetCompletedUploads(DateTimeOffset before, int limit) => Write(_rows.DeleteExpiredCompleted.Bind(before.UtcTicks).Bind(limit));
 
     /// <inheritdoc/>
     public RememberedOperation? FindOperation(ReadOnlyMemory<byte> id)
@@ -258,7 +258,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
             .Bind(WriteOutcomeEncoding.Encode(_writer, operation.Outcome)));
 
     /// <inheritdoc/>
-    public void ForgetOperations(long before, int limit) => Write(_rows.ForgetOperations.Bind(before).Bind(limit));
+    public void ForgetOperations(long before, int limit) => Write(_rows.DeleteExpiredOperations.Bind(before).Bind(limit));
 
     /// <inheritdoc/>
     public IReadOnlyList<RememberedOperation> ListOperations(long from, int limit)
@@ -318,7 +318,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     public void PutAccount(AccountRecord account)
     {
         Write(_rows.PutAccount.Bind(account.Id).Bind(account.Email).Bind(AccountRecordEncoding.Encode(_writer, account)));
-        _known.Accounts.Change(account.Id);
+        _caches.Accounts.MarkChanged(account.Id);
     }
 
     /// <inheritdoc/>
@@ -328,14 +328,14 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     public void PutCredential(CredentialRecord credential)
     {
         Write(_rows.PutCredential.Bind(credential.AccessKey).Bind(CredentialRecordEncoding.Encode(_writer, credential)));
-        _known.Credentials.Change(credential.AccessKey);
+        _caches.Credentials.MarkChanged(credential.AccessKey);
     }
 
     /// <inheritdoc/>
     public void DeleteCredential(string accessKey)
     {
         Write(_rows.DeleteCredential.Bind(accessKey));
-        _known.Credentials.Change(accessKey);
+        _caches.Credentials.MarkChanged(accessKey);
     }
 
     /// <inheritdoc/>
@@ -359,7 +359,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
 
     private void AddToBackend(string backend, long blobs) => _backends[backend] = _backends.GetValueOrDefault(backend) + blobs;
 
-    private void Remember(BucketRecord bucket)
+    private void CacheBucket(BucketRecord bucket)
     {
         if (_buckets.Count >= BucketCacheLimit)
         {

@@ -17,7 +17,7 @@ internal sealed class SqliteWriter : IDisposable
     private const int VacuumPages = 512;
 
     /// <summary>The minimum WAL size, in pages, that triggers a checkpoint.</summary>
-    private const int FewestPages = 128;
+    private const int MinCheckpointPages = 128;
 
     /// <summary>The target checkpoint duration. The checkpoint threshold adapts to meet it.</summary>
     private static readonly TimeSpan CheckpointTime = TimeSpan.FromMilliseconds(25);
@@ -26,22 +26,22 @@ internal sealed class SqliteWriter : IDisposable
     private static readonly TimeSpan ReaderWait = TimeSpan.FromMilliseconds(100);
 
     private readonly SqliteDatabase _database;
-    private readonly SqliteJournal _journal;
+    private readonly SqliteWal _wal;
     private readonly long _softLimitPages;
-    private long _duePages;
-    private long _journalPages;
+    private long _checkpointThreshold;
+    private long _walPages;
     private int _snapshots;
 
-    public SqliteWriter(string path, SqliteMetadataOptions options, KnownRows known)
+    public SqliteWriter(string path, SqliteMetadataOptions options, RowCaches caches)
     {
-        var isMarked = SqliteJournal.IsNeededBy(path);
+        var isMarked = SqliteWal.IsNeededBy(path);
         _database = SqliteDatabase.Open(path, ReaderWait);
-        _journal = new SqliteJournal(_database, isMarked);
+        _wal = new SqliteWal(_database, isMarked);
         try
         {
             SqliteSchema.Ensure(_database, path, options.NewStoreId);
             _softLimitPages = Math.Max(1, options.JournalSoftLimitBytes / PageSize);
-            _duePages = _softLimitPages;
+            _checkpointThreshold = _softLimitPages;
             _database.Execute(string.Create(
                 CultureInfo.InvariantCulture,
                 $"""
@@ -60,7 +60,7 @@ internal sealed class SqliteWriter : IDisposable
             }
 
             MarkDatabase(isMarked);
-            Transaction = new SqliteTransaction(_database, known);
+            Transaction = new SqliteTransaction(_database, caches);
         }
         catch
         {
@@ -85,13 +85,13 @@ internal sealed class SqliteWriter : IDisposable
     public void CheckpointWhenDue()
     {
         raw.sqlite3_db_status(_database.Handle, raw.SQLITE_DBSTATUS_CACHE_WRITE, out var pages, out _, 1);
-        _journalPages += pages;
-        if (_journalPages >= _duePages)
+        _walPages += pages;
+        if (_walPages >= _checkpointThreshold)
         {
-            var begun = Stopwatch.GetTimestamp();
-            var mustBeginAnew = _journalPages >= HardLimitFactor * _softLimitPages && Volatile.Read(ref _snapshots) == 0;
-            Checkpoint(mustBeginAnew ? raw.SQLITE_CHECKPOINT_RESTART : raw.SQLITE_CHECKPOINT_PASSIVE);
-            Pace(Stopwatch.GetElapsedTime(begun));
+            var started = Stopwatch.GetTimestamp();
+            var mustRestart = _walPages >= HardLimitFactor * _softLimitPages && Volatile.Read(ref _snapshots) == 0;
+            Checkpoint(mustRestart ? raw.SQLITE_CHECKPOINT_RESTART : raw.SQLITE_CHECKPOINT_PASSIVE);
+            AdjustCheckpointThreshold(Stopwatch.GetElapsedTime(started));
             if (FreePages() > Math.Max(VacuumPages, _database.QueryInt64("PRAGMA page_count") / 2))
             {
                 // Free pages are normally reused, but a mostly empty database should gradually shrink.
@@ -101,7 +101,7 @@ internal sealed class SqliteWriter : IDisposable
     }
 
     /// <summary>Returns free pages to the file system. Returns true if more may remain.</summary>
-    public bool GiveBack()
+    public bool ReleaseFreePages()
     {
         var free = FreePages();
         if (free > 0)
@@ -117,7 +117,7 @@ internal sealed class SqliteWriter : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        _journal.Close();
+        _wal.Close();
         _database.Dispose();
     }
 
@@ -130,10 +130,10 @@ internal sealed class SqliteWriter : IDisposable
         vacuum.Run();
     }
 
-    private void Pace(TimeSpan took)
+    private void AdjustCheckpointThreshold(TimeSpan elapsed)
     {
-        var due = took > CheckpointTime ? _duePages / 2 : took < CheckpointTime / 2 ? _duePages * 2 : _duePages;
-        _duePages = Math.Min(Math.Max(due, FewestPages), _softLimitPages);
+        var due = elapsed > CheckpointTime ? _checkpointThreshold / 2 : elapsed < CheckpointTime / 2 ? _checkpointThreshold * 2 : _checkpointThreshold;
+        _checkpointThreshold = Math.Min(Math.Max(due, MinCheckpointPages), _softLimitPages);
     }
 
     // New commits go to the WAL, so the "WAL needed" flag must be set in the main file.
@@ -143,14 +143,14 @@ internal sealed class SqliteWriter : IDisposable
         {
             if (isMarked)
             {
-                _journal.Mark(isNeeded: false);
+                _wal.Mark(isNeeded: false);
             }
             else
             {
                 Checkpoint(raw.SQLITE_CHECKPOINT_PASSIVE);
             }
         }
-        catch (SqliteEngineException error) when (error.IsFull)
+        catch (SqliteException error) when (error.IsFull)
         {
             // A full disk must not prevent startup. The next checkpoint retries.
         }
@@ -158,18 +158,18 @@ internal sealed class SqliteWriter : IDisposable
 
     private void Checkpoint(int mode)
     {
-        _journal.Mark(isNeeded: true);
-        var code = raw.sqlite3_wal_checkpoint_v2(_database.Handle, "main", mode, out var journalPages, out var foldedPages);
+        _wal.Mark(isNeeded: true);
+        var code = raw.sqlite3_wal_checkpoint_v2(_database.Handle, "main", mode, out var walPages, out var checkpointedPages);
         if (code == raw.SQLITE_OK)
         {
             // Readers of older snapshots can leave pages for the next checkpoint.
-            _journalPages = foldedPages >= journalPages ? 0 : _journalPages;
+            _walPages = checkpointedPages >= walPages ? 0 : _walPages;
         }
         else if (code != raw.SQLITE_BUSY)
         {
             throw _database.Error(code);
         }
 
-        _journal.Mark(isNeeded: false);
+        _wal.Mark(isNeeded: false);
     }
 }

@@ -8,28 +8,28 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Aws;
 
 /// <summary>Stores blobs in an Amazon S3 or S3-compatible bucket, optionally under a key prefix.</summary>
-/// <param name="client">A client with retries disabled, because <see cref="ProviderCalls"/> retries. Owned by this instance.</param>
+/// <param name="client">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> retries. Owned by this instance.</param>
 internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "aws";
 
-    private const string OnlyWhereNone = "*";
+    private const string IfNotExists = "*";
 
     // Pages are small because aborting each upload takes a separate request.
     private const int UploadsPerPage = 50;
 
     // Each listed version may need a separate HEAD request.
     private const int VersionsPerPage = 500;
-    private const int QuestionsAtOnce = 32;
+    private const int MaxConcurrentRequests = 32;
 
     public string Name => BackendName;
 
-    public string Place => $"s3://{bucket}/{prefix}".TrimEnd('/');
+    public string Location => $"s3://{bucket}/{prefix}".TrimEnd('/');
 
     public int MaximumParts => 10_000;
 
-    public async Task<bool> KeepsVersionsAsync(CancellationToken cancellationToken)
+    public async Task<bool> IsVersioningEnabledAsync(CancellationToken cancellationToken)
         => (await client.GetBucketVersioningAsync(bucket, cancellationToken)).VersioningConfig?.Status == VersionStatus.Enabled;
 
     public async Task<string> PutAsync(NewObject target, Part content, CancellationToken cancellationToken)
@@ -42,7 +42,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             AutoCloseStream = false,
             // Sign the whole payload instead; every S3 server verifies that.
             UseChunkEncoding = false,
-            IfNoneMatch = target.MustBeNew ? OnlyWhereNone : null,
+            IfNoneMatch = target.MustBeNew ? IfNotExists : null,
         };
         Tag(request.Metadata, target);
         return (await client.PutObjectAsync(request, cancellationToken)).VersionId ?? "";
@@ -52,13 +52,13 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     {
         var request = new InitiateMultipartUploadRequest { BucketName = bucket, Key = prefix + target.Name };
         Tag(request.Metadata, target);
-        var begun = await client.InitiateMultipartUploadAsync(request, cancellationToken);
-        return new Upload(client, bucket, prefix + target.Name, begun.UploadId, target.MustBeNew);
+        var initiated = await client.InitiateMultipartUploadAsync(request, cancellationToken);
+        return new Upload(client, bucket, prefix + target.Name, initiated.UploadId, target.MustBeNew);
     }
 
     public async Task<ProviderContent> GetAsync(ObjectName name, long offset, long length, CancellationToken cancellationToken)
     {
-        var answer = await client.GetObjectAsync(
+        var response = await client.GetObjectAsync(
             new GetObjectRequest
             {
                 BucketName = bucket,
@@ -67,8 +67,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
                 ByteRange = new ByteRange(offset, offset + length - 1),
             },
             cancellationToken);
-        var total = answer.ContentRange is { } range && long.TryParse(range.AsSpan(range.LastIndexOf('/') + 1), out var whole) ? whole : answer.ContentLength;
-        return new ProviderContent(answer.ResponseStream, total, answer);
+        var total = response.ContentRange is { } range && long.TryParse(range.AsSpan(range.LastIndexOf('/') + 1), out var whole) ? whole : response.ContentLength;
+        return new ProviderContent(response.ResponseStream, total, response);
     }
 
     public async Task<ProviderObject> FindAsync(ObjectName name, CancellationToken cancellationToken)
@@ -114,7 +114,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         // If the name is not a blob id, read the id from the object's metadata.
         await Parallel.ForEachAsync(
             (page.Versions ?? []).Where(item => item.IsDeleteMarker != true),
-            new ParallelOptions { MaxDegreeOfParallelism = QuestionsAtOnce, CancellationToken = cancellationToken },
+            new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentRequests, CancellationToken = cancellationToken },
             async (item, token) =>
             {
                 var name = new ObjectName(item.Key[prefix.Length..], item.VersionId ?? "");
@@ -129,26 +129,26 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         return new ProviderVersions([.. found], page.IsTruncated == true ? $"{page.NextKeyMarker}\0{page.NextVersionIdMarker}" : null);
     }
 
-    public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken)
+    public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken)
     {
         var (key, upload) = Split(next);
         var page = await client.ListMultipartUploadsAsync(
             new ListMultipartUploadsRequest { BucketName = bucket, Prefix = prefix, KeyMarker = key, UploadIdMarker = upload, MaxUploads = UploadsPerPage },
             cancellationToken);
-        foreach (var dead in (page.MultipartUploads ?? []).Where(item => isDead(item.Key[prefix.Length..], item.Initiated)))
+        foreach (var abandoned in (page.MultipartUploads ?? []).Where(item => isAbandoned(item.Key[prefix.Length..], item.Initiated)))
         {
-            await new Upload(client, bucket, dead.Key, dead.UploadId, mustBeNew: true).AbortAsync(cancellationToken);
+            await new Upload(client, bucket, abandoned.Key, abandoned.UploadId, mustBeNew: true).AbortAsync(cancellationToken);
         }
 
         return page.IsTruncated == true ? $"{page.NextKeyMarker}\0{page.NextUploadIdMarker}" : null;
     }
 
-    public ProviderFault Explain(Exception exception) => exception switch
+    public ProviderFault Classify(Exception exception) => exception switch
     {
         AmazonS3Exception e => new ProviderFault(KindOf(e), $"{e.ErrorCode}: {e.Message}"),
         AmazonClientException or HttpRequestException or IOException or OperationCanceledException or TimeoutException
             => new ProviderFault(FaultKind.Transient, (exception.InnerException ?? exception).Message),
-        _ => new ProviderFault(FaultKind.Refused, exception.Message),
+        _ => new ProviderFault(FaultKind.Rejected, exception.Message),
     };
 
     public ValueTask DisposeAsync()
@@ -172,7 +172,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
 
     private static FaultKind KindOf(AmazonS3Exception e) => e.ErrorCode switch
     {
-        "NoSuchBucket" => FaultKind.Refused,
+        "NoSuchBucket" => FaultKind.Rejected,
         "SlowDown" or "Throttling" or "ThrottlingException" or "RequestLimitExceeded" or "TooManyRequests" => FaultKind.Throttled,
         "InsufficientStorage" or "QuotaExceeded" or "XMinioStorageFull" or "EntityTooLarge" => FaultKind.Full,
         // Retryable: data corrupted or lost in transit, or clock skew, which the SDK corrects from the response.
@@ -180,7 +180,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             or "OperationAborted" => FaultKind.Transient,
         _ => e.StatusCode switch
         {
-            HttpStatusCode.NotFound => FaultKind.Absent,
+            HttpStatusCode.NotFound => FaultKind.NotFound,
             HttpStatusCode.PreconditionFailed => FaultKind.Exists,
             HttpStatusCode.RequestedRangeNotSatisfiable => FaultKind.OutOfRange,
             // Also covers SlowDown on a HEAD request, whose response has no error code.
@@ -189,7 +189,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             HttpStatusCode.RequestTimeout or >= HttpStatusCode.InternalServerError and not HttpStatusCode.NotImplemented => FaultKind.Transient,
             // No response was received.
             < HttpStatusCode.Continue => FaultKind.Transient,
-            _ => FaultKind.Refused,
+            _ => FaultKind.Rejected,
         },
     };
 
@@ -199,7 +199,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
 
         public async Task AddAsync(int number, Part part, bool isLast, CancellationToken cancellationToken)
         {
-            var answer = await client.UploadPartAsync(
+            var response = await client.UploadPartAsync(
                 new UploadPartRequest
                 {
                     BucketName = bucket,
@@ -211,7 +211,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
                     UseChunkEncoding = false,
                 },
                 cancellationToken);
-            _parts.Add(new PartETag(number, answer.ETag));
+            _parts.Add(new PartETag(number, response.ETag));
         }
 
         public async Task<string> CompleteAsync(CancellationToken cancellationToken)
@@ -222,7 +222,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
                 Key = key,
                 UploadId = id,
                 PartETags = _parts,
-                IfNoneMatch = mustBeNew ? OnlyWhereNone : null,
+                IfNoneMatch = mustBeNew ? IfNotExists : null,
             };
             return (await client.CompleteMultipartUploadAsync(request, cancellationToken)).VersionId ?? "";
         }

@@ -10,29 +10,29 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Azure;
 
 /// <summary>Stores blobs in an Azure Blob Storage container, optionally under a name prefix.</summary>
-/// <param name="container">A client with retries disabled, because <see cref="ProviderCalls"/> retries.</param>
+/// <param name="container">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> retries.</param>
 internal sealed class AzureBlobProvider(BlobContainerClient container, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
     public const string BackendName = "azure";
 
     private const string VersionsProbe = "versions.probe";
-    private const string DeletesNoCurrentVersion = "OperationNotAllowedOnRootBlob";
+    private const string CannotDeleteCurrentVersion = "OperationNotAllowedOnRootBlob";
 
-    private static readonly BlobRequestConditions OnlyWhereNone = new() { IfNoneMatch = ETag.All };
+    private static readonly BlobRequestConditions IfNotExists = new() { IfNoneMatch = ETag.All };
 
     public string Name => BackendName;
 
-    public string Place { get; } = $"{container.Uri.GetLeftPart(UriPartial.Path)}/{prefix}".TrimEnd('/');
+    public string Location { get; } = $"{container.Uri.GetLeftPart(UriPartial.Path)}/{prefix}".TrimEnd('/');
 
     public int MaximumParts => 50_000;
 
     /// <summary>Writes a probe blob, because only a write response shows whether versioning is enabled.</summary>
-    public async Task<bool> KeepsVersionsAsync(CancellationToken cancellationToken)
+    public async Task<bool> IsVersioningEnabledAsync(CancellationToken cancellationToken)
     {
         var probe = new NewObject(VersionsProbe, MustBeNew: false);
-        using var nothing = new Part();
-        var version = await PutAsync(probe, nothing, cancellationToken);
+        using var empty = new Part();
+        var version = await PutAsync(probe, empty, cancellationToken);
         await DeleteAsync(new ObjectName(VersionsProbe, version), cancellationToken);
         return version.Length > 0;
     }
@@ -42,7 +42,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             content,
             new BlobUploadOptions
             {
-                Conditions = target.MustBeNew ? OnlyWhereNone : null,
+                Conditions = target.MustBeNew ? IfNotExists : null,
                 Metadata = TagsOf(target),
                 // Upload in a single request regardless of size.
                 TransferOptions = new StorageTransferOptions { InitialTransferSize = content.Length + 1, MaximumConcurrency = 1 },
@@ -54,11 +54,11 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     public async Task<ProviderContent> GetAsync(ObjectName name, long offset, long length, CancellationToken cancellationToken)
     {
-        var answer = (await BlobOf(name).DownloadStreamingAsync(new BlobDownloadOptions { Range = new HttpRange(offset, length) }, cancellationToken)).Value;
-        var total = answer.Details.ContentRange is { } range
+        var response = (await BlobOf(name).DownloadStreamingAsync(new BlobDownloadOptions { Range = new HttpRange(offset, length) }, cancellationToken)).Value;
+        var total = response.Details.ContentRange is { } range
             ? long.Parse(range.AsSpan(range.LastIndexOf('/') + 1), NumberStyles.None, CultureInfo.InvariantCulture)
-            : answer.Details.ContentLength;
-        return new ProviderContent(answer.Content, total, answer);
+            : response.Details.ContentLength;
+        return new ProviderContent(response.Content, total, response);
     }
 
     public async Task<ProviderObject> FindAsync(ObjectName name, CancellationToken cancellationToken)
@@ -92,7 +92,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         {
             await version.DeleteAsync(cancellationToken: cancellationToken);
         }
-        catch (RequestFailedException e) when (e.ErrorCode == DeletesNoCurrentVersion)
+        catch (RequestFailedException e) when (e.ErrorCode == CannotDeleteCurrentVersion)
         {
             var tag = (await version.GetPropertiesAsync(cancellationToken: cancellationToken)).Value.ETag;
             try
@@ -125,11 +125,11 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         return new ProviderVersions([], Next: null);
     }
 
-    public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken)
+    public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken)
     {
         // The listing also includes committed blobs. Uncommitted blobs have length 0.
         var page = await ListAsync(BlobStates.Uncommitted, next, cancellationToken);
-        foreach (var (name, _) in page.Objects.Where(item => item.Length == 0 && isDead(item.Name, arg2: null)))
+        foreach (var (name, _) in page.Objects.Where(item => item.Length == 0 && isAbandoned(item.Name, arg2: null)))
         {
             await new Upload(BlobOf(name), new NewObject(name)).AbortAsync(cancellationToken);
         }
@@ -137,28 +137,28 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         return page.Next;
     }
 
-    public ProviderFault Explain(Exception exception) => exception switch
+    public ProviderFault Classify(Exception exception) => exception switch
     {
         RequestFailedException { Status: > 0 } e => new ProviderFault(KindOf(e), $"{e.ErrorCode ?? e.Status.ToString(CultureInfo.InvariantCulture)}: {FirstLine(e.Message)}"),
         // The SDK throws XmlException for an error response without an XML body, such as one from a proxy.
         System.Xml.XmlException or RequestFailedException or AggregateException or HttpRequestException or IOException or OperationCanceledException or TimeoutException
             => new ProviderFault(FaultKind.Transient, FirstLine((exception.InnerException ?? exception).Message)),
-        _ => new ProviderFault(FaultKind.Refused, FirstLine(exception.Message)),
+        _ => new ProviderFault(FaultKind.Rejected, FirstLine(exception.Message)),
     };
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private static FaultKind KindOf(RequestFailedException e) => e.Status switch
     {
-        404 when e.ErrorCode == BlobErrorCode.ContainerNotFound => FaultKind.Refused,
-        404 => FaultKind.Absent,
+        404 when e.ErrorCode == BlobErrorCode.ContainerNotFound => FaultKind.Rejected,
+        404 => FaultKind.NotFound,
         409 when e.ErrorCode == BlobErrorCode.BlobAlreadyExists => FaultKind.Exists,
         412 => FaultKind.Exists,
         416 => FaultKind.OutOfRange,
         429 or 503 => FaultKind.Throttled,
         408 or >= 500 and not 501 => FaultKind.Transient,
         400 when e.ErrorCode == BlobErrorCode.Md5Mismatch => FaultKind.Transient,
-        _ => FaultKind.Refused,
+        _ => FaultKind.Rejected,
     };
 
     // SDK messages list all response headers after the first line.
@@ -204,7 +204,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         public async Task<string> CompleteAsync(CancellationToken cancellationToken)
             => (await blob.CommitBlockListAsync(
                 _blocks.Values,
-                new CommitBlockListOptions { Conditions = target.MustBeNew ? OnlyWhereNone : null, Metadata = TagsOf(target) },
+                new CommitBlockListOptions { Conditions = target.MustBeNew ? IfNotExists : null, Metadata = TagsOf(target) },
                 cancellationToken)).Value.VersionId ?? "";
 
         /// <summary>
@@ -220,7 +220,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
             try
             {
-                var empty = await blob.CommitBlockListAsync([], new CommitBlockListOptions { Conditions = OnlyWhereNone }, cancellationToken);
+                var empty = await blob.CommitBlockListAsync([], new CommitBlockListOptions { Conditions = IfNotExists }, cancellationToken);
                 await blob.DeleteAsync(conditions: new BlobRequestConditions { IfMatch = empty.Value.ETag }, cancellationToken: cancellationToken);
             }
             catch (RequestFailedException e) when (e.Status is 404 or 409 or 412)

@@ -20,7 +20,7 @@ public static class AzureObjectStorage
     internal static AzureBlobProvider Connect(string connectionString, string container, string prefix)
     {
         var options = new BlobClientOptions();
-        // ProviderCalls handles timeouts and retries.
+        // ProviderRetryPolicy handles timeouts and retries.
         options.Retry.MaxRetries = 0;
         options.Retry.NetworkTimeout = Timeout.InfiniteTimeSpan;
         return new AzureBlobProvider(new BlobContainerClient(connectionString, container, options), prefix);

@@ -22,7 +22,7 @@ public sealed partial class ProcessFatalErrors : IFatalErrors
     /// <summary>The exit code: EX_IOERR from sysexits.h.</summary>
     public const int ExitCode = 74;
 
-    private bool _isEnding;
+    private bool _isExiting;
 
     private ProcessFatalErrors()
     {
@@ -35,16 +35,16 @@ public sealed partial class ProcessFatalErrors : IFatalErrors
 
     /// <summary>Terminates the process after a disk failure.</summary>
     /// <param name="reason">A description of the failure, without a trailing period.</param>
-    public void End(string reason) => EndWith($"{reason}. No acknowledged data was lost. Check the disk, then restart the server.");
+    public void End(string reason) => ExitWith($"{reason}. No acknowledged data was lost. Check the disk, then restart the server.");
 
     /// <summary>Terminates the process for a reason other than a disk failure, such as removal from the cluster.</summary>
     /// <param name="reason">The reason and the recommended action, without a trailing period.</param>
-    public void Leave(string reason) => EndWith($"{reason}.");
+    public void Leave(string reason) => ExitWith($"{reason}.");
 
-    private void EndWith(string text)
+    private void ExitWith(string text)
     {
         // Several threads may hit the same failure. The first reports it; the rest block until the process exits.
-        if (Interlocked.Exchange(ref _isEnding, true))
+        if (Interlocked.Exchange(ref _isExiting, true))
         {
 #pragma warning disable RS0030 // Blocking is intentional: the process is about to exit.
             Thread.Sleep(Timeout.Infinite);

@@ -5,19 +5,19 @@ namespace BleepStore.Storage.Gateways;
 /// blob that fits in one part is sent in a single request.
 /// </summary>
 /// <param name="target">The object to create.</param>
-/// <param name="seal">Encodes the data for storage.</param>
-/// <param name="announced">The declared length, or null if unknown.</param>
+/// <param name="encoder">Encodes the data for storage.</param>
+/// <param name="declaredLength">The declared length, or null if unknown.</param>
 #pragma warning disable CA1001 // A part owns only pooled memory, which must not be returned while an SDK may still read it.
-internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, NewObject target, BlobSeal seal, long? announced)
+internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy calls, NewObject target, BlobEncoder encoder, long? declaredLength)
 #pragma warning restore CA1001
 {
     /// <summary>The default part size in bytes. Larger parts are used if the blob would exceed the provider's part limit.</summary>
-    public const int UsualPart = 8 << 20;
+    public const int DefaultPartSize = 8 << 20;
 
-    private readonly long _partSize = PartSizeOf(provider.MaximumParts, announced);
+    private readonly long _partSize = PartSizeOf(provider.MaximumParts, declaredLength);
     private Part _part = new();
     private IProviderUpload? _upload;
-    private Task _travelling = Task.CompletedTask;
+    private Task _inFlight = Task.CompletedTask;
     private int _parts;
     private long _length;
     private long _stored;
@@ -26,7 +26,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
     public async Task<(long Length, string Version)> RunAsync(Stream content, CancellationToken cancellationToken)
     {
         using var failure = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var mayBeThere = false;
+        var mayExist = false;
         try
         {
             while (await ReadFrameAsync(content, cancellationToken) is { } frame)
@@ -40,22 +40,22 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
             }
 
             cancellationToken.ThrowIfCancellationRequested();
-            mayBeThere = true;
+            mayExist = true;
             return (_length, await PublishAsync(cancellationToken));
         }
         catch (Exception e)
         {
             await failure.CancelAsync();
-            await _travelling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await RemoveAsync(mayBeThere && e is not ProviderFaultException);
-            throw e is ProviderFaultException ? new IOException($"Failed to write {target.Name} to {provider.Place}: {e.Message}", e) : e;
+            await _inFlight.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await RemoveAsync(mayExist && e is not ProviderFaultException);
+            throw e is ProviderFaultException ? new IOException($"Failed to write {target.Name} to {provider.Location}: {e.Message}", e) : e;
         }
     }
 
     private static long PartSizeOf(int maximumParts, long? announced)
     {
-        var least = FrameLayout.StoredLength(announced ?? 0) / maximumParts;
-        return Math.Max(UsualPart, (least / FrameLayout.FrameSize + 1) * FrameLayout.FrameSize);
+        var minimum = FrameLayout.StoredLength(announced ?? 0) / maximumParts;
+        return Math.Max(DefaultPartSize, (minimum / FrameLayout.FrameSize + 1) * FrameLayout.FrameSize);
     }
 
     /// <summary>Reads and encodes the next frame. Returns null at the end of the source.</summary>
@@ -63,20 +63,20 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
     {
         var frame = Part.Rent();
         var filled = 0;
-        while (filled < seal.DataSize
-            && await content.ReadAsync(frame.AsMemory(filled, seal.DataSize - filled), cancellationToken) is var read and > 0)
+        while (filled < encoder.DataSize
+            && await content.ReadAsync(frame.AsMemory(filled, encoder.DataSize - filled), cancellationToken) is var read and > 0)
         {
             filled += read;
-            if (_length + filled > announced)
+            if (_length + filled > declaredLength)
             {
-                throw new EndOfStreamException($"The source of {target.Name} exceeds its declared length of {announced} bytes.");
+                throw new EndOfStreamException($"The source of {target.Name} exceeds its declared length of {declaredLength} bytes.");
             }
         }
 
         _length += filled;
-        if (filled < seal.DataSize && _length != (announced ?? _length))
+        if (filled < encoder.DataSize && _length != (declaredLength ?? _length))
         {
-            throw new EndOfStreamException($"The source of {target.Name} has {_length} bytes; expected {announced}.");
+            throw new EndOfStreamException($"The source of {target.Name} has {_length} bytes; expected {declaredLength}.");
         }
 
         if (filled == 0)
@@ -84,7 +84,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
             return null;
         }
 
-        var stored = seal.Seal(frame, filled);
+        var stored = encoder.Encode(frame, filled);
         _stored += stored;
         return (frame, stored);
     }
@@ -93,12 +93,12 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
     private async Task SendAsync(bool isLast, CancellationToken cancellationToken)
     {
         _upload ??= await calls.RunAsync(token => provider.BeginUploadAsync(target, token), cancellationToken);
-        await _travelling;
+        await _inFlight;
         var (upload, part, number) = (_upload, _part, ++_parts);
         _part = new Part();
-        _travelling = TravelAsync();
+        _inFlight = UploadPartAsync();
 
-        async Task TravelAsync()
+        async Task UploadPartAsync()
         {
             await calls.RunAsync(token => upload.AddAsync(number, part, isLast, token), cancellationToken, part);
             part.Recycle();
@@ -117,12 +117,12 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
             }
 
             await SendAsync(isLast: true, cancellationToken);
-            await _travelling;
-            return await calls.RunAsync(_upload.CompleteAsync, cancellationToken, limit: calls.Patience.Copy);
+            await _inFlight;
+            return await calls.RunAsync(_upload.CompleteAsync, cancellationToken, limit: calls.Timeouts.Copy);
         }
         catch (ProviderFaultException e) when (e.Attempts > 1)
         {
-            if (await FindOwnAsync(cancellationToken) is not { } version)
+            if (await FindUploadedVersionAsync(cancellationToken) is not { } version)
             {
                 throw;
             }
@@ -138,27 +138,27 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
     {
         var attempts = 0;
         return await calls.RunAsync(
-            async token => attempts++ > 0 && !target.MustBeNew && await FindOwnAsync(token) is { } version ? version : await provider.PutAsync(target, _part, token),
+            async token => attempts++ > 0 && !target.MustBeNew && await FindUploadedVersionAsync(token) is { } version ? version : await provider.PutAsync(target, _part, token),
             cancellationToken,
             _part);
     }
 
     /// <summary>Returns the version created by an attempt whose response was lost, or null. This upload is the blob's only writer.</summary>
-    private async Task<string?> FindOwnAsync(CancellationToken cancellationToken, int? attempts = null)
+    private async Task<string?> FindUploadedVersionAsync(CancellationToken cancellationToken, int? attempts = null)
     {
         try
         {
             var found = await calls.RunAsync(token => provider.FindAsync(target.Name, token), cancellationToken, attempts: attempts);
             return found.Length == _stored && (target.MustBeNew || found.Blob == target.Blob) ? found.Version : null;
         }
-        catch (ProviderFaultException e) when (e.Kind == FaultKind.Absent)
+        catch (ProviderFaultException e) when (e.Kind == FaultKind.NotFound)
         {
             return null;
         }
     }
 
     /// <summary>Makes one cleanup attempt. The sweep after the next restart handles anything left behind.</summary>
-    private async Task RemoveAsync(bool mayBeThere)
+    private async Task RemoveAsync(bool mayExist)
     {
         try
         {
@@ -167,7 +167,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderCalls calls, Ne
                 await calls.RunAsync(_upload.AbortAsync, CancellationToken.None, attempts: 1);
             }
 
-            if (mayBeThere && await FindOwnAsync(CancellationToken.None, attempts: 1) is { } version)
+            if (mayExist && await FindUploadedVersionAsync(CancellationToken.None, attempts: 1) is { } version)
             {
                 await calls.RunAsync(token => provider.DeleteAsync(new ObjectName(target.Name, version), token), CancellationToken.None, attempts: 1);
             }

@@ -23,18 +23,18 @@ internal static class FrameLayout
     public static long LengthOf(long storedLength) => Math.Max(0, storedLength - ((storedLength + FrameSize - 1) / FrameSize * ChecksumSize));
 
     /// <summary>Writes the checksum at the end of a frame.</summary>
-    public static void Seal(BlobId id, long frame, Span<byte> stored)
+    public static void WriteChecksum(BlobId id, long frame, Span<byte> stored)
         => BinaryPrimitives.WriteUInt32LittleEndian(stored[^ChecksumSize..], ChecksumOf(id, frame, stored[..^ChecksumSize]));
 
     /// <summary>Verifies a frame's content and position against its checksum.</summary>
-    public static bool IsWhole(BlobId id, long frame, ReadOnlySpan<byte> stored)
+    public static bool IsValid(BlobId id, long frame, ReadOnlySpan<byte> stored)
         => BinaryPrimitives.ReadUInt32LittleEndian(stored[^ChecksumSize..]) == ChecksumOf(id, frame, stored[..^ChecksumSize]);
 
     private static uint ChecksumOf(BlobId id, long frame, ReadOnlySpan<byte> data)
     {
-        Span<byte> place = stackalloc byte[24];
-        BinaryPrimitives.WriteUInt128BigEndian(place, id.Value);
-        BinaryPrimitives.WriteInt64LittleEndian(place[16..], frame);
-        return Crc32C.Append(Crc32C.Append(0, place), data);
+        Span<byte> position = stackalloc byte[24];
+        BinaryPrimitives.WriteUInt128BigEndian(position, id.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(position[16..], frame);
+        return Crc32C.Append(Crc32C.Append(0, position), data);
     }
 }

@@ -17,19 +17,19 @@ public sealed class GatewayObjectStorage : IObjectStorage
     // The S3 limit for a single copy request. Other providers allow at least this much.
     private const long MaximumCopy = 5L << 30;
 
-    private static readonly TimeSpan LongestUpload = TimeSpan.FromDays(2);
+    private static readonly TimeSpan MaxUploadAge = TimeSpan.FromDays(2);
 
     private readonly IBlobProvider _provider;
-    private readonly ProviderCalls _calls;
+    private readonly ProviderRetryPolicy _calls;
     private readonly TimeProvider _time;
     private StoreIdentity? _identity;
 
-    private GatewayObjectStorage(IBlobProvider provider, ProviderPatience? patience, TimeProvider? time, ObjectNaming naming)
+    private GatewayObjectStorage(IBlobProvider provider, ProviderTimeouts? timeouts, TimeProvider? time, ObjectNaming naming)
     {
         Naming = naming;
         _time = time ?? TimeProvider.System;
         _provider = provider;
-        _calls = new ProviderCalls(provider, patience ?? new ProviderPatience(), _time);
+        _calls = new ProviderRetryPolicy(provider, timeouts ?? new ProviderTimeouts(), _time);
         OwnerFile = new ProviderOwnerFile(provider, _calls, isVersioned: naming == ObjectNaming.Key);
     }
 
@@ -59,17 +59,17 @@ public sealed class GatewayObjectStorage : IObjectStorage
     internal static async ValueTask<GatewayObjectStorage> OpenAsync(
         IBlobProvider provider,
         CancellationToken cancellationToken,
-        ProviderPatience? patience = null,
+        ProviderTimeouts? timeouts = null,
         TimeProvider? time = null,
         ObjectNaming naming = ObjectNaming.Id)
     {
-        var storage = new GatewayObjectStorage(provider, patience, time, naming);
+        var storage = new GatewayObjectStorage(provider, timeouts, time, naming);
         try
         {
-            if (naming == ObjectNaming.Key && !await storage._calls.RunAsync(provider.KeepsVersionsAsync, cancellationToken))
+            if (naming == ObjectNaming.Key && !await storage._calls.RunAsync(provider.IsVersioningEnabledAsync, cancellationToken))
             {
                 throw new InvalidDataException(
-                    $"Naming objects by key requires versioning on {provider.Place}; without it, a rejected PUT would destroy the existing object. Enable versioning, or name objects by id.");
+                    $"Naming objects by key requires versioning on {provider.Location}; without it, a rejected PUT would destroy the existing object. Enable versioning, or name objects by id.");
             }
 
             storage._identity = await storage.ReadIdentityAsync(cancellationToken);
@@ -91,28 +91,28 @@ public sealed class GatewayObjectStorage : IObjectStorage
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(boot, HighestBoot);
         if (StoreId is { } owner && owner != storeId)
         {
-            throw new ForeignStoreException(_provider.Place, owner, storeId);
+            throw new ForeignStoreException(_provider.Location, owner, storeId);
         }
 
         var identity = new StoreIdentity(storeId, boot);
-        var present = StoreId is null ? null : await ReadIdentityAsync(cancellationToken);
+        var existing = StoreId is null ? null : await ReadIdentityAsync(cancellationToken);
         // Several servers of the same store may start concurrently. Keep the highest boot number.
-        while (present is null || (present.StoreId == storeId && present.HighestBoot < boot))
+        while (existing is null || (existing.StoreId == storeId && existing.HighestBoot < boot))
         {
             try
             {
                 using var content = Part.Of(identity.ToBytes());
-                await _calls.RunAsync(token => _provider.PutAsync(new NewObject(IdentityName, MustBeNew: present is null), content, token), cancellationToken, content);
-                present = identity;
+                await _calls.RunAsync(token => _provider.PutAsync(new NewObject(IdentityName, MustBeNew: existing is null), content, token), cancellationToken, content);
+                existing = identity;
             }
-            catch (ProviderFaultException) when (present is null)
+            catch (ProviderFaultException) when (existing is null)
             {
                 // Either another server created the identity first, or this write succeeded and its response was lost.
-                present = await ReadIdentityAsync(cancellationToken);
+                existing = await ReadIdentityAsync(cancellationToken);
             }
         }
 
-        _identity = present.StoreId == storeId ? present : throw new ForeignStoreException(_provider.Place, present.StoreId, storeId);
+        _identity = existing.StoreId == storeId ? existing : throw new ForeignStoreException(_provider.Location, existing.StoreId, storeId);
     }
 
     /// <inheritdoc/>
@@ -120,9 +120,9 @@ public sealed class GatewayObjectStorage : IObjectStorage
     {
         cancellationToken.ThrowIfCancellationRequested();
         var target = TargetOf(address);
-        BlobSeal seal = target.Blob is null ? new FramedSeal(address.Id) : new PlainSeal();
-        var written = await new BlobUpload(_provider, _calls, target, seal, length).RunAsync(content, cancellationToken);
-        return Describe(address.Id, written.Length, target, written.Version, seal.Form);
+        BlobEncoder encoder = target.Blob is null ? new FramedEncoder(address.Id) : new PlainEncoder();
+        var written = await new BlobUpload(_provider, _calls, target, encoder, length).RunAsync(content, cancellationToken);
+        return Describe(address.Id, written.Length, target, written.Version, encoder.Format);
     }
 
     /// <inheritdoc/>
@@ -137,7 +137,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return await ProviderReadStream.OpenAsync(_provider, _calls, blob, locator, offset, length, cancellationToken);
         }
 
-        var expected = locator.Form.StoredLength(blob.Length);
+        var expected = locator.Format.StoredLength(blob.Length);
         return await FindLengthAsync(locator.Object, cancellationToken) is not { } stored ? null
             : stored == expected ? Stream.Null
             : throw new BlobCorruptException(blob.Id, $"its object has {stored} bytes instead of {expected}");
@@ -153,7 +153,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return await CopyWholeAsync(source, address, cancellationToken);
         }
 
-        await using var content = await OpenAsync(source, offset, length, cancellationToken) ?? throw Absent(source);
+        await using var content = await OpenAsync(source, offset, length, cancellationToken) ?? throw NotFound(source);
         return await WriteAsync(address, content, length, cancellationToken);
     }
 
@@ -164,7 +164,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
         {
             await _calls.RunAsync(token => _provider.DeleteAsync(ObjectLocator.Of(blob).Object, token), cancellationToken);
         }
-        catch (ProviderFaultException e) when (e.Kind == FaultKind.Absent)
+        catch (ProviderFaultException e) when (e.Kind == FaultKind.NotFound)
         {
         }
     }
@@ -175,16 +175,16 @@ public sealed class GatewayObjectStorage : IObjectStorage
         string? next = null;
         while (Naming == ObjectNaming.Key)
         {
-            var page = await _calls.RunAsync(token => _provider.ListVersionsAsync(next, token), cancellationToken, limit: _calls.Patience.Copy);
+            var page = await _calls.RunAsync(token => _provider.ListVersionsAsync(next, token), cancellationToken, limit: _calls.Timeouts.Copy);
             foreach (var (name, found) in page.Objects)
             {
                 if (BlobId.TryParse(name.Name, out var id))
                 {
-                    yield return new StoredBlob(id, Name, new ObjectLocator(name, new FramedForm(id)).ToText(id), FrameLayout.LengthOf(found.Length), found.Length);
+                    yield return new StoredBlob(id, Name, new ObjectLocator(name, new FramedFormat(id)).ToText(id), FrameLayout.LengthOf(found.Length), found.Length);
                 }
                 else if (found.Blob is { } blob)
                 {
-                    yield return new StoredBlob(blob, Name, new ObjectLocator(name, new PlainForm(default)).ToText(blob), found.Length, found.Length);
+                    yield return new StoredBlob(blob, Name, new ObjectLocator(name, new PlainFormat(default)).ToText(blob), found.Length, found.Length);
                 }
             }
 
@@ -220,8 +220,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
         }
 
         // A key-named upload does not identify its boot, so use its age to decide whether it is abandoned.
-        var longAgo = _time.GetUtcNow() - LongestUpload;
-        await _calls.SettleAsync(cancellationToken);
+        var cutoff = _time.GetUtcNow() - MaxUploadAge;
+        await _calls.WaitForInFlightRequestsAsync(cancellationToken);
         string? next = null;
         do
         {
@@ -229,8 +229,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
         }
         while (next is not null);
 
-        bool IsDead(string name, DateTimeOffset? begun)
-            => BlobId.TryParse(name, out var id) ? id.Node == node && id.Boot < boot : Naming == ObjectNaming.Key && begun < longAgo;
+        bool IsDead(string name, DateTimeOffset? initiated)
+            => BlobId.TryParse(name, out var id) ? id.Node == node && id.Boot < boot : Naming == ObjectNaming.Key && initiated < cutoff;
     }
 
     /// <inheritdoc/>
@@ -240,7 +240,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _provider.DisposeAsync();
 
-    private static FileNotFoundException Absent(StoredBlob blob) => new($"Blob {blob.Id} does not exist.");
+    private static FileNotFoundException NotFound(StoredBlob blob) => new($"Blob {blob.Id} does not exist.");
 
     /// <summary>Chooses the provider object for a blob. A key-named object overwrites the current one, which becomes a noncurrent version.</summary>
     private NewObject TargetOf(BlobAddress address)
@@ -249,7 +249,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             : new NewObject(address.Id.ToString());
 
     // Only key naming records the version id. With id naming, objects are deleted by name.
-    private StoredBlob Describe(BlobId id, long length, NewObject target, string version, StoredForm form)
+    private StoredBlob Describe(BlobId id, long length, NewObject target, string version, BlobFormat form)
     {
         var locator = new ObjectLocator(new ObjectName(target.Name, Naming == ObjectNaming.Key ? version : ""), form);
         return new(id, Name, locator.ToText(id), length, form.StoredLength(length));
@@ -259,16 +259,16 @@ public sealed class GatewayObjectStorage : IObjectStorage
     {
         // Framed data is not readable by other programs, so its copy is always named by id.
         var locator = ObjectLocator.Of(source);
-        var target = locator.Form is PlainForm ? TargetOf(address) : new NewObject(address.Id.ToString());
+        var target = locator.Format is PlainFormat ? TargetOf(address) : new NewObject(address.Id.ToString());
         try
         {
             var version = await _calls.RunAsync(
-                token => _provider.CopyAsync(locator.Object, target, token), cancellationToken, limit: _calls.Patience.Copy);
-            return Describe(address.Id, source.Length, target, version, locator.Form);
+                token => _provider.CopyAsync(locator.Object, target, token), cancellationToken, limit: _calls.Timeouts.Copy);
+            return Describe(address.Id, source.Length, target, version, locator.Format);
         }
-        catch (ProviderFaultException e) when (e.Kind == FaultKind.Absent)
+        catch (ProviderFaultException e) when (e.Kind == FaultKind.NotFound)
         {
-            throw Absent(source);
+            throw NotFound(source);
         }
     }
 
@@ -278,7 +278,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
         {
             return (await _calls.RunAsync(token => _provider.FindAsync(name, token), cancellationToken)).Length;
         }
-        catch (ProviderFaultException e) when (e.Kind == FaultKind.Absent)
+        catch (ProviderFaultException e) when (e.Kind == FaultKind.NotFound)
         {
             return null;
         }
@@ -286,6 +286,6 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoreIdentity?> ReadIdentityAsync(CancellationToken cancellationToken)
         => await _calls.ReadSmallObjectAsync(IdentityName, IdentityMaximumBytes, cancellationToken) is { } bytes
-            ? StoreIdentity.Parse(bytes, $"{_provider.Place}/{IdentityName}")
+            ? StoreIdentity.Parse(bytes, $"{_provider.Location}/{IdentityName}")
             : null;
 }

@@ -2,7 +2,7 @@ namespace BleepStore.Storage.Gateways;
 
 /// <summary>
 /// The provider operations on which <see cref="GatewayObjectStorage"/> builds a storage backend. Implementations are thread-safe and do not retry.
-/// They throw the provider SDK's exceptions, which <see cref="Explain"/> classifies.
+/// They throw the provider SDK's exceptions, which <see cref="Classify"/> classifies.
 /// </summary>
 internal interface IBlobProvider : IAsyncDisposable
 {
@@ -10,7 +10,7 @@ internal interface IBlobProvider : IAsyncDisposable
     string Name { get; }
 
     /// <summary>The location shown in messages, such as <c>s3://bucket/prefix</c>.</summary>
-    string Place { get; }
+    string Location { get; }
 
     /// <summary>The free space in bytes, or null if unlimited or unknown.</summary>
     long? FreeBytes => null;
@@ -19,7 +19,7 @@ internal interface IBlobProvider : IAsyncDisposable
     int MaximumParts { get; }
 
     /// <summary>Returns whether object versioning is enabled.</summary>
-    Task<bool> KeepsVersionsAsync(CancellationToken cancellationToken) => Task.FromResult(false);
+    Task<bool> IsVersioningEnabledAsync(CancellationToken cancellationToken) => Task.FromResult(false);
 
     /// <summary>Uploads a complete object and returns its version id, which is empty without versioning.</summary>
     Task<string> PutAsync(NewObject target, Part content, CancellationToken cancellationToken);
@@ -36,7 +36,7 @@ internal interface IBlobProvider : IAsyncDisposable
     /// <summary>Performs a server-side copy and returns the new version id, which is empty without versioning.</summary>
     Task<string> CopyAsync(ObjectName source, NewObject target, CancellationToken cancellationToken);
 
-    /// <summary>Deletes an object. For a missing object, either succeeds or fails with <see cref="FaultKind.Absent"/>.</summary>
+    /// <summary>Deletes an object. For a missing object, either succeeds or fails with <see cref="FaultKind.NotFound"/>.</summary>
     Task DeleteAsync(ObjectName name, CancellationToken cancellationToken);
 
     /// <summary>Lists one page of objects.</summary>
@@ -45,15 +45,15 @@ internal interface IBlobProvider : IAsyncDisposable
 
     /// <summary>Lists one page of object versions. Requires versioning support.</summary>
     /// <param name="next">The continuation token, or null for the first page.</param>
-    Task<ProviderVersions> ListVersionsAsync(string? next, CancellationToken cancellationToken) => throw new NotSupportedException($"{Place} does not support versioning.");
+    Task<ProviderVersions> ListVersionsAsync(string? next, CancellationToken cancellationToken) => throw new NotSupportedException($"{Location} does not support versioning.");
 
     /// <summary>Aborts one page of abandoned uploads. Returns the continuation token, or null after the last page.</summary>
-    /// <param name="isDead">Decides whether an upload is abandoned, given its object name and its start time if known.</param>
+    /// <param name="isAbandoned">Decides whether an upload is abandoned, given its object name and its start time if known.</param>
     /// <param name="next">The continuation token, or null for the first page.</param>
-    Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken);
+    Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken);
 
     /// <summary>Classifies an SDK exception.</summary>
-    ProviderFault Explain(Exception exception);
+    ProviderFault Classify(Exception exception);
 }
 
 /// <summary>A multipart upload in progress. The object is not visible until the upload completes.</summary>
@@ -122,7 +122,7 @@ internal sealed record ProviderVersions(IReadOnlyList<(ObjectName Name, Provider
 internal enum FaultKind
 {
     /// <summary>The object does not exist.</summary>
-    Absent,
+    NotFound,
 
     /// <summary>The object already exists.</summary>
     Exists,
@@ -140,14 +140,14 @@ internal enum FaultKind
     Full,
 
     /// <summary>A permanent failure that requires a configuration or permission change.</summary>
-    Refused,
+    Rejected,
 }
 
 /// <summary>A classified provider failure with the provider's error message.</summary>
 internal readonly record struct ProviderFault(FaultKind Kind, string Message);
 
 /// <summary>Thrown for provider failures that do not come from an SDK.</summary>
-internal sealed class ProviderRefusalException(FaultKind kind, string message) : IOException(message)
+internal sealed class ProviderRequestException(FaultKind kind, string message) : IOException(message)
 {
     public ProviderFault Fault { get; } = new(kind, message);
 }

@@ -7,8 +7,8 @@ namespace BleepStore.Storage.Gateways;
 /// differs from the blob id.
 /// </summary>
 /// <param name="Object">The object's name and version.</param>
-/// <param name="Form">The format of the object's data.</param>
-internal sealed record ObjectLocator(ObjectName Object, StoredForm Form)
+/// <param name="Format">The format of the object's data.</param>
+internal sealed record ObjectLocator(ObjectName Object, BlobFormat Format)
 {
     private const string Prefix = "v1|";
     private const char Plain = '=';
@@ -20,41 +20,41 @@ internal sealed record ObjectLocator(ObjectName Object, StoredForm Form)
         var text = blob.Locator;
         if (text.Length == 0 || BlobId.TryParse(text, out _))
         {
-            return new ObjectLocator(blob.Id.ToString(), FormOf(blob, text));
+            return new ObjectLocator(blob.Id.ToString(), ParseFormat(blob, text));
         }
 
         return text.StartsWith(Prefix, StringComparison.Ordinal) && text[Prefix.Length..].Split('|', 3) is [var version, var form, var name]
-            ? new ObjectLocator(new ObjectName(name.Length == 0 ? blob.Id.ToString() : name, version), FormOf(blob, form))
+            ? new ObjectLocator(new ObjectName(name.Length == 0 ? blob.Id.ToString() : name, version), ParseFormat(blob, form))
             : throw Unknown(blob);
     }
 
     /// <summary>Formats the locator for storage in the metadata.</summary>
     public string ToText(BlobId id)
     {
-        var form = Form switch
+        var form = Format switch
         {
-            FramedForm framed => framed.SealedAs == id ? "" : framed.SealedAs.ToString(),
-            PlainForm plain => Plain + Convert.ToBase64String(plain.Checksums.Span),
+            FramedFormat framed => framed.ChecksumSeed == id ? "" : framed.ChecksumSeed.ToString(),
+            PlainFormat plain => Plain + Convert.ToBase64String(plain.Checksums.Span),
             _ => throw new InvalidOperationException("Unsupported blob format."),
         };
         var isNamedById = Object.Name == id.ToString();
-        return Object.Version.Length == 0 && isNamedById && Form is FramedForm ? form : $"{Prefix}{Object.Version}|{form}|{(isNamedById ? "" : Object.Name)}";
+        return Object.Version.Length == 0 && isNamedById && Format is FramedFormat ? form : $"{Prefix}{Object.Version}|{form}|{(isNamedById ? "" : Object.Name)}";
     }
 
-    private static StoredForm FormOf(StoredBlob blob, string text)
+    private static BlobFormat ParseFormat(StoredBlob blob, string text)
     {
         if (text.Length == 0)
         {
-            return new FramedForm(blob.Id);
+            return new FramedFormat(blob.Id);
         }
 
-        if (BlobId.TryParse(text, out var sealedAs))
+        if (BlobId.TryParse(text, out var checksumSeed))
         {
-            return new FramedForm(sealedAs);
+            return new FramedFormat(checksumSeed);
         }
 
         var checksums = new byte[text.Length];
-        return text[0] == Plain && Convert.TryFromBase64String(text[1..], checksums, out var length) ? new PlainForm(checksums.AsMemory(0, length)) : throw Unknown(blob);
+        return text[0] == Plain && Convert.TryFromBase64String(text[1..], checksums, out var length) ? new PlainFormat(checksums.AsMemory(0, length)) : throw Unknown(blob);
     }
 
     private static BlobCorruptException Unknown(StoredBlob blob) => new(blob.Id, $"this release does not support its locator {blob.Locator}");

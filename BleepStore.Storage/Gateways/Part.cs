@@ -6,7 +6,7 @@ namespace BleepStore.Storage.Gateways;
 /// A seekable stream over the frames sent in one request. The frames stay in memory until the provider acknowledges them, so the request can be
 /// retried.
 /// </summary>
-internal sealed class Part : ForwardStream
+internal sealed class Part : ReadOnlyStream
 {
     private readonly List<byte[]> _frames = [];
     private long _length;

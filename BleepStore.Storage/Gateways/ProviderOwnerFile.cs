@@ -1,7 +1,7 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>The owner file at a storage provider.</summary>
-internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderCalls calls, bool isVersioned) : IOwnerFile
+internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderRetryPolicy calls, bool isVersioned) : IOwnerFile
 {
     private string _lastVersion = "";
 

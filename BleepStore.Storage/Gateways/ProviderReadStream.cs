@@ -3,33 +3,33 @@ using System.Buffers;
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>Streams a range of a provider blob and verifies each frame. If the connection drops, a new request resumes at the first incomplete frame.</summary>
-internal sealed class ProviderReadStream : ForwardStream
+internal sealed class ProviderReadStream : ReadOnlyStream
 {
     private readonly IBlobProvider _provider;
-    private readonly ProviderCalls _calls;
+    private readonly ProviderRetryPolicy _calls;
     private readonly StoredBlob _blob;
     private readonly ObjectName _name;
-    private readonly StoredForm _form;
+    private readonly BlobFormat _format;
     private readonly long _end;
     private long _position;
     private byte[]? _frame;
     private long _number = -1;
     private ProviderContent? _content;
 
-    private ProviderReadStream(IBlobProvider provider, ProviderCalls calls, StoredBlob blob, ObjectLocator locator, long offset, long length)
+    private ProviderReadStream(IBlobProvider provider, ProviderRetryPolicy calls, StoredBlob blob, ObjectLocator locator, long offset, long length)
     {
         _provider = provider;
         _calls = calls;
         _blob = blob;
         _name = locator.Object;
-        _form = locator.Form;
+        _format = locator.Format;
         _position = offset;
         _end = offset + length;
     }
 
     /// <summary>Opens a nonempty range and verifies its first frame. Returns null if the blob does not exist.</summary>
     public static async ValueTask<Stream?> OpenAsync(
-        IBlobProvider provider, ProviderCalls calls, StoredBlob blob, ObjectLocator locator, long offset, long length, CancellationToken cancellationToken)
+        IBlobProvider provider, ProviderRetryPolicy calls, StoredBlob blob, ObjectLocator locator, long offset, long length, CancellationToken cancellationToken)
     {
         var stream = new ProviderReadStream(provider, calls, blob, locator, offset, length);
         try
@@ -56,13 +56,13 @@ internal sealed class ProviderReadStream : ForwardStream
             return 0;
         }
 
-        if (_position / _form.DataSize != _number)
+        if (_position / _format.DataSize != _number)
         {
             await LoadAsync(cancellationToken);
         }
 
-        var within = (int)(_position % _form.DataSize);
-        var count = (int)Math.Min(Math.Min(_form.DataSize - within, _end - _position), buffer.Length);
+        var within = (int)(_position % _format.DataSize);
+        var count = (int)Math.Min(Math.Min(_format.DataSize - within, _end - _position), buffer.Length);
         _frame.AsMemory(within, count).CopyTo(buffer);
         _position += count;
         return count;
@@ -83,16 +83,16 @@ internal sealed class ProviderReadStream : ForwardStream
     /// <summary>Reads and verifies the frame at the current position.</summary>
     private async ValueTask LoadAsync(CancellationToken cancellationToken)
     {
-        var number = _position / _form.DataSize;
-        var length = (int)Math.Min(_form.DataSize, _blob.Length - (number * _form.DataSize)) + _form.ChecksumSize;
+        var number = _position / _format.DataSize;
+        var length = (int)Math.Min(_format.DataSize, _blob.Length - (number * _format.DataSize)) + _format.ChecksumSize;
         _number = -1;
-        _frame ??= ArrayPool<byte>.Shared.Rent(_form.PieceSize);
+        _frame ??= ArrayPool<byte>.Shared.Rent(_format.StoredChunkSize);
         for (var attempt = 1; !await TryReadAsync(number, _frame.AsMemory(0, length), attempt, cancellationToken); attempt++)
         {
-            await _calls.PauseAsync(attempt, cancellationToken);
+            await _calls.BackOffAsync(attempt, cancellationToken);
         }
 
-        if (!_form.IsWhole(number, _frame.AsSpan(0, length)))
+        if (!_format.IsValid(number, _frame.AsSpan(0, length)))
         {
             throw new BlobCorruptException(_blob.Id, $"checksum mismatch in frame {number} of object {_name}");
         }
@@ -102,9 +102,9 @@ internal sealed class ProviderReadStream : ForwardStream
 
     private async ValueTask<bool> TryReadAsync(long number, Memory<byte> frame, int attempt, CancellationToken cancellationToken)
     {
-        _content ??= await ConnectAsync(number * _form.PieceSize, cancellationToken);
+        _content ??= await ConnectAsync(number * _format.StoredChunkSize, cancellationToken);
         using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        stall.CancelAfter(_calls.Patience.Stall);
+        stall.CancelAfter(_calls.Timeouts.Idle);
         try
         {
             await _content.Stream.ReadExactlyAsync(frame, stall.Token);
@@ -114,12 +114,12 @@ internal sealed class ProviderReadStream : ForwardStream
         {
             Disconnect();
             cancellationToken.ThrowIfCancellationRequested();
-            if (_provider.Explain(e).Kind == FaultKind.OutOfRange)
+            if (_provider.Classify(e).Kind == FaultKind.OutOfRange)
             {
                 throw new BlobCorruptException(_blob.Id, $"object {_name} is truncated");
             }
 
-            return attempt < _calls.Patience.Attempts
+            return attempt < _calls.Timeouts.Attempts
                 ? false
                 : throw _calls.ToException(new ProviderFault(FaultKind.Transient, $"the download of {_name} was interrupted"), attempt, e);
         }
@@ -127,22 +127,22 @@ internal sealed class ProviderReadStream : ForwardStream
 
     private async Task<ProviderContent> ConnectAsync(long from, CancellationToken cancellationToken)
     {
-        var lastFrame = (_end - 1) / _form.DataSize;
-        var to = Math.Min((lastFrame + 1) * _form.PieceSize, _form.StoredLength(_blob.Length));
+        var lastFrame = (_end - 1) / _format.DataSize;
+        var to = Math.Min((lastFrame + 1) * _format.StoredChunkSize, _format.StoredLength(_blob.Length));
         try
         {
             var content = await _calls.RunAsync(token => _provider.GetAsync(_name, from, to - from, token), cancellationToken);
-            if (content.TotalLength == _form.StoredLength(_blob.Length))
+            if (content.TotalLength == _format.StoredLength(_blob.Length))
             {
                 return content;
             }
 
             content.Dispose();
-            throw new BlobCorruptException(_blob.Id, $"its object {_name} has {content.TotalLength} bytes instead of {_form.StoredLength(_blob.Length)}");
+            throw new BlobCorruptException(_blob.Id, $"its object {_name} has {content.TotalLength} bytes instead of {_format.StoredLength(_blob.Length)}");
         }
         catch (ProviderFaultException e)
         {
-            throw e.Kind == FaultKind.Absent
+            throw e.Kind == FaultKind.NotFound
                 ? new BlobCorruptException(_blob.Id, $"object {_name} is missing", isAbsent: true)
                 : new BlobCorruptException(_blob.Id, $"object {_name} is truncated");
         }

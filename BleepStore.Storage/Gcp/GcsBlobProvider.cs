@@ -13,7 +13,7 @@ namespace BleepStore.Storage.Gcp;
 /// Stores blobs in a Google Cloud Storage bucket, optionally under a name prefix. Data is streamed directly through the SDK's HttpClient, because the
 /// SDK's transfer APIs are push-based for downloads and read ahead for uploads.
 /// </summary>
-/// <param name="service">A client with retries disabled, because <see cref="ProviderCalls"/> retries. Owned by this instance.</param>
+/// <param name="service">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> retries. Owned by this instance.</param>
 internal sealed class GcsBlobProvider(StorageService service, string bucket, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
@@ -22,15 +22,15 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     private const int NamesPerPage = 1000;
 
     // Generation 0 matches only if the object does not exist.
-    private const string OnlyWhereNone = "&ifGenerationMatch=0";
+    private const string IfNotExists = "&ifGenerationMatch=0";
 
     public string Name => BackendName;
 
-    public string Place => $"gs://{bucket}/{prefix}".TrimEnd('/');
+    public string Location => $"gs://{bucket}/{prefix}".TrimEnd('/');
 
     public int MaximumParts => int.MaxValue;
 
-    public async Task<bool> KeepsVersionsAsync(CancellationToken cancellationToken)
+    public async Task<bool> IsVersioningEnabledAsync(CancellationToken cancellationToken)
     {
         var get = service.Buckets.Get(bucket);
         get.Fields = "versioning";
@@ -48,8 +48,8 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         }
 
         using var request = new HttpRequestMessage(HttpMethod.Post, UploadUri("media", target)) { Content = ContentOf(content) };
-        using var answer = await SendAsync(request, cancellationToken);
-        return await ReadVersionAsync(answer, cancellationToken);
+        using var response = await SendAsync(request, cancellationToken);
+        return await ReadVersionAsync(response, cancellationToken);
     }
 
     public async Task<IProviderUpload> BeginUploadAsync(NewObject target, CancellationToken cancellationToken)
@@ -58,8 +58,8 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         request.Content = target.Blob is { } blob
             ? new StringContent($$$"""{"metadata":{"{{{NewObject.BlobTag}}}":"{{{blob}}}"}}""", Encoding.UTF8, "application/json")
             : new ByteArrayContent([]);
-        using var answer = await SendAsync(request, cancellationToken);
-        return new GcsUpload(this, answer.Headers.Location ?? throw new IOException("The resumable upload response has no Location header."));
+        using var response = await SendAsync(request, cancellationToken);
+        return new GcsUpload(this, response.Headers.Location ?? throw new IOException("The resumable upload response has no Location header."));
     }
 
     public async Task<ProviderContent> GetAsync(ObjectName name, long offset, long length, CancellationToken cancellationToken)
@@ -69,15 +69,15 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         get.Alt = StorageBaseServiceRequest<Google.Apis.Storage.v1.Data.Object>.AltEnum.Media;
         using var request = get.CreateRequest();
         request.Headers.Range = new RangeHeaderValue(offset, offset + length - 1);
-        var answer = await SendAsync(request, cancellationToken);
+        var response = await SendAsync(request, cancellationToken);
         try
         {
-            var total = answer.Content.Headers.ContentRange?.Length ?? answer.Content.Headers.ContentLength ?? 0;
-            return new ProviderContent(await answer.Content.ReadAsStreamAsync(cancellationToken), total, answer);
+            var total = response.Content.Headers.ContentRange?.Length ?? response.Content.Headers.ContentLength ?? 0;
+            return new ProviderContent(await response.Content.ReadAsStreamAsync(cancellationToken), total, response);
         }
         catch
         {
-            answer.Dispose();
+            response.Dispose();
             throw;
         }
     }
@@ -138,15 +138,15 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     }
 
     /// <summary>Does nothing. Incomplete GCS uploads cannot be listed, are not billed, and expire after a week.</summary>
-    public Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken) => Task.FromResult<string?>(null);
+    public Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken) => Task.FromResult<string?>(null);
 
-    public ProviderFault Explain(Exception exception) => exception switch
+    public ProviderFault Classify(Exception exception) => exception switch
     {
-        ProviderRefusalException e => e.Fault,
+        ProviderRequestException e => e.Fault,
         GoogleApiException { HttpStatusCode: >= HttpStatusCode.Continue } e => new ProviderFault(KindOf(e.HttpStatusCode, e.Error?.Message), e.Error?.Message ?? e.Message),
         HttpRequestException or IOException or OperationCanceledException or TimeoutException or GoogleApiException
             => new ProviderFault(FaultKind.Transient, (exception.InnerException ?? exception).Message),
-        _ => new ProviderFault(FaultKind.Refused, exception.Message),
+        _ => new ProviderFault(FaultKind.Rejected, exception.Message),
     };
 
     public ValueTask DisposeAsync()
@@ -166,37 +166,37 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     }
 
     /// <summary>Sends a request and returns when the response headers arrive.</summary>
-    /// <exception cref="ProviderRefusalException">The response has an error status.</exception>
+    /// <exception cref="ProviderRequestException">The response has an error status.</exception>
     public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        var answer = await service.HttpClient.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
-        if (answer.IsSuccessStatusCode || answer.StatusCode == GcsUpload.Incomplete)
+        var response = await service.HttpClient.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+        if (response.IsSuccessStatusCode || response.StatusCode == GcsUpload.Incomplete)
         {
-            return answer;
+            return response;
         }
 
-        using (answer)
+        using (response)
         {
-            var text = await answer.Content.ReadAsStringAsync(cancellationToken);
-            throw new ProviderRefusalException(KindOf(answer.StatusCode, text), $"{(int)answer.StatusCode}: {text[..Math.Min(text.Length, 300)].ReplaceLineEndings(" ")}");
+            var text = await response.Content.ReadAsStringAsync(cancellationToken);
+            throw new ProviderRequestException(KindOf(response.StatusCode, text), $"{(int)response.StatusCode}: {text[..Math.Min(text.Length, 300)].ReplaceLineEndings(" ")}");
         }
     }
 
     private static FaultKind KindOf(HttpStatusCode status, string? message) => status switch
     {
-        HttpStatusCode.NotFound when message?.Contains("bucket does not exist", StringComparison.Ordinal) == true => FaultKind.Refused,
-        HttpStatusCode.NotFound or HttpStatusCode.Gone => FaultKind.Absent,
+        HttpStatusCode.NotFound when message?.Contains("bucket does not exist", StringComparison.Ordinal) == true => FaultKind.Rejected,
+        HttpStatusCode.NotFound or HttpStatusCode.Gone => FaultKind.NotFound,
         HttpStatusCode.PreconditionFailed => FaultKind.Exists,
         HttpStatusCode.RequestedRangeNotSatisfiable => FaultKind.OutOfRange,
         HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable => FaultKind.Throttled,
         HttpStatusCode.RequestTimeout or (>= HttpStatusCode.InternalServerError and not HttpStatusCode.NotImplemented) => FaultKind.Transient,
-        _ => FaultKind.Refused,
+        _ => FaultKind.Rejected,
     };
 
     /// <summary>Reads the object generation from a response body.</summary>
-    public static async Task<string> ReadVersionAsync(HttpResponseMessage answer, CancellationToken cancellationToken)
+    public static async Task<string> ReadVersionAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        await using var body = await answer.Content.ReadAsStreamAsync(cancellationToken);
+        await using var body = await response.Content.ReadAsStreamAsync(cancellationToken);
         return (string?)(await JsonNode.ParseAsync(body, cancellationToken: cancellationToken))?["generation"] ?? "";
     }
 
@@ -209,5 +209,5 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
 
     private string UploadUri(string type, NewObject target) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{new Uri(service.BaseUri).GetLeftPart(UriPartial.Authority)}/upload/storage/v1/b/{bucket}/o?uploadType={type}&name={Uri.EscapeDataString(prefix + target.Name)}{(target.MustBeNew ? OnlyWhereNone : "")}");
+        $"{new Uri(service.BaseUri).GetLeftPart(UriPartial.Authority)}/upload/storage/v1/b/{bucket}/o?uploadType={type}&name={Uri.EscapeDataString(prefix + target.Name)}{(target.MustBeNew ? IfNotExists : "")}");
 }

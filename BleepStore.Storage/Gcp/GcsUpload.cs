@@ -13,7 +13,7 @@ internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProvid
     /// <summary>The status (308 Resume Incomplete) returned for every part except the last.</summary>
     public const HttpStatusCode Incomplete = HttpStatusCode.PermanentRedirect;
 
-    private long _kept;
+    private long _persistedBytes;
     private long _start;
     private int _number;
     private bool _isUncertain;
@@ -23,21 +23,21 @@ internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProvid
     {
         if (number != _number)
         {
-            (_number, _start) = (number, _kept);
+            (_number, _start) = (number, _persistedBytes);
         }
 
         var end = _start + part.Length;
-        var isDone = _isUncertain && await AskAsync(cancellationToken);
-        while (!isDone && (_kept < end || isLast))
+        var isDone = _isUncertain && await QueryStatusAsync(cancellationToken);
+        while (!isDone && (_persistedBytes < end || isLast))
         {
-            var before = _kept;
+            var before = _persistedBytes;
             part.Position = before - _start;
             using var content = GcsBlobProvider.ContentOf(part);
-            content.Headers.ContentRange = _kept == end ? new ContentRangeHeaderValue(end)
-                : isLast ? new ContentRangeHeaderValue(_kept, end - 1, end)
-                : new ContentRangeHeaderValue(_kept, end - 1);
+            content.Headers.ContentRange = _persistedBytes == end ? new ContentRangeHeaderValue(end)
+                : isLast ? new ContentRangeHeaderValue(_persistedBytes, end - 1, end)
+                : new ContentRangeHeaderValue(_persistedBytes, end - 1);
             isDone = await SendAsync(content, cancellationToken);
-            if (!isDone && _kept == before)
+            if (!isDone && _persistedBytes == before)
             {
                 throw new IOException("The upload made no progress: the provider did not persist any of the data sent.");
             }
@@ -52,36 +52,36 @@ internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProvid
         using var request = new HttpRequestMessage(HttpMethod.Delete, session);
         try
         {
-            using var answer = await provider.SendAsync(request, cancellationToken);
+            using var response = await provider.SendAsync(request, cancellationToken);
         }
-        catch (ProviderRefusalException e) when (e.Fault.Kind is FaultKind.Absent or FaultKind.Refused)
+        catch (ProviderRequestException e) when (e.Fault.Kind is FaultKind.NotFound or FaultKind.Rejected)
         {
             // GCS responds with 499 when the cancellation succeeds.
         }
     }
 
     /// <summary>Queries the upload's progress after a failure. Returns true if the upload is complete.</summary>
-    private async Task<bool> AskAsync(CancellationToken cancellationToken)
+    private async Task<bool> QueryStatusAsync(CancellationToken cancellationToken)
     {
-        using var nothing = new ByteArrayContent([]);
-        nothing.Headers.TryAddWithoutValidation("Content-Range", "bytes */*");
-        return await SendAsync(nothing, cancellationToken);
+        using var empty = new ByteArrayContent([]);
+        empty.Headers.TryAddWithoutValidation("Content-Range", "bytes */*");
+        return await SendAsync(empty, cancellationToken);
     }
 
     private async Task<bool> SendAsync(HttpContent content, CancellationToken cancellationToken)
     {
         _isUncertain = true;
         using var request = new HttpRequestMessage(HttpMethod.Put, session) { Content = content };
-        using var answer = await provider.SendAsync(request, cancellationToken);
+        using var response = await provider.SendAsync(request, cancellationToken);
         _isUncertain = false;
-        if (answer.StatusCode != Incomplete)
+        if (response.StatusCode != Incomplete)
         {
-            _version = await GcsBlobProvider.ReadVersionAsync(answer, cancellationToken);
+            _version = await GcsBlobProvider.ReadVersionAsync(response, cancellationToken);
             return true;
         }
 
-        var range = answer.Headers.TryGetValues("Range", out var values) ? values.First() : null;
-        _kept = range is null ? 0 : long.Parse(range.AsSpan(range.LastIndexOf('-') + 1), System.Globalization.CultureInfo.InvariantCulture) + 1;
+        var range = response.Headers.TryGetValues("Range", out var values) ? values.First() : null;
+        _persistedBytes = range is null ? 0 : long.Parse(range.AsSpan(range.LastIndexOf('-') + 1), System.Globalization.CultureInfo.InvariantCulture) + 1;
         return false;
     }
 }

@@ -15,7 +15,7 @@ internal sealed class BlobDirectories : IDisposable
     private readonly IStorageDirectory?[] _open = new IStorageDirectory?[Count];
     private readonly bool[] _present = new bool[Count];
     private readonly string[] _paths = new string[Count];
-    private readonly GroupWork<BlobDeletion>[] _deletions = new GroupWork<BlobDeletion>[Count];
+    private readonly BatchWorker<BlobDeletion>[] _deletions = new BatchWorker<BlobDeletion>[Count];
 
     public BlobDirectories(StorageRoot root, SyncThreads syncThreads, ICrashPoints crashPoints)
     {
@@ -25,7 +25,7 @@ internal sealed class BlobDirectories : IDisposable
         {
             int index = i;
             _paths[i] = Path.Join(root.Path, i.ToString("x2", CultureInfo.InvariantCulture));
-            _deletions[i] = new GroupWork<BlobDeletion>(syncThreads, group => Delete(index, group));
+            _deletions[i] = new BatchWorker<BlobDeletion>(syncThreads, group => Delete(index, group));
         }
 
         foreach (string name in root.Directories())

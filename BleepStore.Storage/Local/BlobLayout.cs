@@ -80,10 +80,10 @@ internal static class BlobLayout
 
     public static uint PageChecksum(BlobId id, long page, ReadOnlySpan<byte> entries)
     {
-        Span<byte> place = stackalloc byte[24];
-        BinaryPrimitives.WriteUInt128BigEndian(place, id.Value);
-        BinaryPrimitives.WriteInt64LittleEndian(place[16..], page);
-        return Crc32C.Append(Crc32C.Append(0, place), entries);
+        Span<byte> position = stackalloc byte[24];
+        BinaryPrimitives.WriteUInt128BigEndian(position, id.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(position[16..], page);
+        return Crc32C.Append(Crc32C.Append(0, position), entries);
     }
 
     /// <summary>Writes the checksum pages and header for an in-memory blob.</summary>
@@ -108,7 +108,7 @@ internal static class BlobLayout
     }
 
     /// <summary>Verifies an in-memory blob against its trailer.</summary>
-    public static bool IsWhole(ReadOnlySpan<byte> stored, BlobId id, int length)
+    public static bool IsValid(ReadOnlySpan<byte> stored, BlobId id, int length)
     {
         Span<byte> expected = new byte[stored.Length - length];
         WriteTrailer(stored[..length], expected, id);

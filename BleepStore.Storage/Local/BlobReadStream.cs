@@ -10,7 +10,7 @@ namespace BleepStore.Storage.Local;
 /// Whole frames are read directly into the caller's buffer, so a buffer of at least 64 KiB avoids a copy. If verification fails, the read throws and
 /// the buffer may contain corrupt data. A small blob takes one open, one read and one close.
 /// </remarks>
-internal sealed class BlobReadStream : ForwardStream
+internal sealed class BlobReadStream : ReadOnlyStream
 {
     // Files up to this size are read in one call, because the copy is cheaper than a second read.
     private const int WholeFileLimit = BlobLayout.FrameSize - 1;
@@ -62,10 +62,10 @@ internal sealed class BlobReadStream : ForwardStream
         int total = 0;
         while (total < buffer.Length && _position < _end)
         {
-            var room = buffer[total..];
-            room = room[..(int)Math.Min(room.Length, _end - _position)];
+            var destination = buffer[total..];
+            destination = destination[..(int)Math.Min(destination.Length, _end - _position)];
             long frame = _position / BlobLayout.FrameSize;
-            int read = frame == _bufferedFrame ? CopyBuffered(room) : ReadWholeFrames(frame, room);
+            int read = frame == _bufferedFrame ? CopyBuffered(destination) : ReadWholeFrames(frame, destination);
             if (read == 0)
             {
                 // Stop at the frame boundary so that the next call can read whole frames.
@@ -172,18 +172,18 @@ internal sealed class BlobReadStream : ForwardStream
         _bufferedFrame = 0;
     }
 
-    private int CopyBuffered(Span<byte> room)
+    private int CopyBuffered(Span<byte> destination)
     {
         long frameStart = _bufferedFrame * BlobLayout.FrameSize;
         int within = (int)(_position - frameStart);
         int available = (int)Math.Min(BlobLayout.FrameSize, _length - frameStart) - within;
-        int count = Math.Min(available, room.Length);
-        _frame.AsSpan(within, count).CopyTo(room);
+        int count = Math.Min(available, destination.Length);
+        _frame.AsSpan(within, count).CopyTo(destination);
         return count;
     }
 
     /// <summary>Reads whole frames directly into the buffer. Returns 0 if the position is unaligned or no frame fits.</summary>
-    private int ReadWholeFrames(long frame, Span<byte> room)
+    private int ReadWholeFrames(long frame, Span<byte> destination)
     {
         long start = frame * BlobLayout.FrameSize;
         if (_position != start)
@@ -191,13 +191,13 @@ internal sealed class BlobReadStream : ForwardStream
             return 0;
         }
 
-        int count = start + room.Length == _length ? room.Length : room.Length - (room.Length % BlobLayout.FrameSize);
+        int count = start + destination.Length == _length ? destination.Length : destination.Length - (destination.Length % BlobLayout.FrameSize);
         if (count == 0)
         {
             return 0;
         }
 
-        var bytes = room[..count];
+        var bytes = destination[..count];
         CheckPresent(_file!.Read(bytes, start), count, start);
         for (int at = 0; at < count; at += BlobLayout.FrameSize, frame++)
         {

@@ -17,7 +17,7 @@ internal sealed class BlobWriter : IDisposable
 
     private readonly IStorageFile _file;
     private readonly BlobId _id;
-    private readonly long? _announced;
+    private readonly long? _declaredLength;
     private readonly int _capacity;
     private byte[] _buffer;
     private uint[] _frames;
@@ -26,17 +26,17 @@ internal sealed class BlobWriter : IDisposable
     private long _offset;
     private long _writebackStarted;
 
-    public BlobWriter(IStorageFile file, BlobId id, long? announced)
+    public BlobWriter(IStorageFile file, BlobId id, long? declaredLength)
     {
         _file = file;
         _id = id;
-        _announced = announced;
+        _declaredLength = declaredLength;
 
         // A blob that fits in the buffer with its trailer takes one write. The extra byte detects the end of the source or an overrun.
-        long whole = announced is long length ? BlobLayout.StoredLength(length) + 1 : long.MaxValue;
+        long whole = declaredLength is long length ? BlobLayout.StoredLength(length) + 1 : long.MaxValue;
         _buffer = UploadBuffers.Pool.Rent((int)Math.Min(whole, BufferSize));
         _capacity = Math.Min(_buffer.Length, BufferSize);
-        _frames = ArrayPool<uint>.Shared.Rent((int)Math.Clamp(BlobLayout.Frames(announced ?? 0), 16, 64 * 1024));
+        _frames = ArrayPool<uint>.Shared.Rent((int)Math.Clamp(BlobLayout.Frames(declaredLength ?? 0), 16, 64 * 1024));
     }
 
     /// <summary>Writes all of <paramref name="content"/> and the trailer. Returns the data length.</summary>
@@ -51,7 +51,7 @@ internal sealed class BlobWriter : IDisposable
             }
 
             _filled += read;
-            if (_offset + _filled > _announced)
+            if (_offset + _filled > _declaredLength)
             {
                 throw WrongLength(_offset + _filled, "at least ");
             }
@@ -78,7 +78,7 @@ internal sealed class BlobWriter : IDisposable
     private long Finish()
     {
         long length = _offset + _filled;
-        if (_announced is long announced && announced != length)
+        if (_declaredLength is long declaredLength && declaredLength != length)
         {
             throw WrongLength(length, "");
         }
@@ -150,5 +150,5 @@ internal sealed class BlobWriter : IDisposable
 
     private EndOfStreamException WrongLength(long length, string qualifier) =>
         new(string.Create(
-            CultureInfo.InvariantCulture, $"The source of blob {_id} has {qualifier}{length} bytes; expected {_announced}."));
+            CultureInfo.InvariantCulture, $"The source of blob {_id} has {qualifier}{length} bytes; expected {_declaredLength}."));
 }

@@ -163,7 +163,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     }
 
     /// <summary>Returns the size to preallocate. A blob written in one call is contiguous without preallocation.</summary>
-    private static long RoomFor(long? length)
+    private static long GetPreallocationSize(long? length)
     {
         long stored = length is long known ? BlobLayout.StoredLength(known) : 0;
         return stored > BlobWriter.BufferSize ? stored : 0;
@@ -177,7 +177,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     private async ValueTask<StoredBlob> WriteFileAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
     {
         string temporary = Path.Join(address.IsPart ? _root.Multipart : _root.Temporary, address.Id.ToString());
-        using var file = _fileSystem.CreateFile(temporary, RoomFor(length));
+        using var file = _fileSystem.CreateFile(temporary, GetPreallocationSize(length));
         try
         {
             long written;
@@ -187,7 +187,7 @@ public sealed class LocalObjectStorage : IObjectStorage
             }
 
             _crashPoints.Hit(BlobCrashPoints.Written);
-            var publication = new Publication(this, file, temporary, address.Id, cancellationToken);
+            var publication = new PublishJob(this, file, temporary, address.Id, cancellationToken);
             await _syncThreads.RunAsync(static job => job.Run(), publication);
             return new StoredBlob(address.Id, BackendName, "", written, BlobLayout.StoredLength(written));
         }
@@ -214,7 +214,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     }
 
     /// <summary>Syncs a temporary file and renames it into place. Runs on a sync thread.</summary>
-    private sealed record Publication(
+    private sealed record PublishJob(
         LocalObjectStorage Storage, IStorageFile File, string Temporary, BlobId Id, CancellationToken CancellationToken)
     {
         public void Run()

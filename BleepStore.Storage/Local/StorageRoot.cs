@@ -67,7 +67,7 @@ public sealed class StorageRoot : IDisposable
         string absolute = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(path));
         if (!fileSystem.CreateDirectory(absolute))
         {
-            SyncNameOf(fileSystem, absolute);
+            SyncParent(fileSystem, absolute);
         }
 
         var lockFile = fileSystem.Lock(System.IO.Path.Join(absolute, LockFileName));
@@ -138,14 +138,14 @@ public sealed class StorageRoot : IDisposable
         }
 
         FileSystem.Replace(next, System.IO.Path.Join(Path, IdentityFile));
-        SyncNames();
+        SyncDirectory();
         _identity = identity;
         Boot = boot;
-        KeepRoomForNext(next, bytes);
+        ReserveNextIdentityFile(next, bytes);
     }
 
     // Reserves space for the next identity file so that the server can restart on a full disk. The content is never read.
-    private void KeepRoomForNext(string path, byte[] bytes)
+    private void ReserveNextIdentityFile(string path, byte[] bytes)
     {
         try
         {
@@ -188,12 +188,12 @@ public sealed class StorageRoot : IDisposable
         _identity = ReadIdentity();
         _ = Directories();
         // A previous process may have crashed between creating a subdirectory and syncing the root.
-        SyncNames();
+        SyncDirectory();
         FileSystem.CreateDirectory(Temporary);
         FileSystem.CreateDirectory(Multipart);
         FileSystem.CreateDirectory(Packs);
-        Empty(Temporary);
-        Empty(Multipart);
+        DeleteFilesIn(Temporary);
+        DeleteFilesIn(Multipart);
     }
 
     private StoreIdentity? ReadIdentity()
@@ -210,7 +210,7 @@ public sealed class StorageRoot : IDisposable
     }
 
     /// <summary>Deletes unacknowledged temporary files. Repeats until none remain, because deleting during enumeration can skip entries.</summary>
-    private void Empty(string directory)
+    private void DeleteFilesIn(string directory)
     {
         bool found;
         do
@@ -235,7 +235,7 @@ public sealed class StorageRoot : IDisposable
             || (name.Split('.') is [{ Length: 16 } pack, _] && pack.All(char.IsAsciiHexDigitLower));
 
     // A previous process may have crashed between creating the root and syncing its parent.
-    private static void SyncNameOf(IFileSystem fileSystem, string root)
+    private static void SyncParent(IFileSystem fileSystem, string root)
     {
         if (System.IO.Path.GetDirectoryName(root) is not { } parent)
         {
@@ -253,7 +253,7 @@ public sealed class StorageRoot : IDisposable
         }
     }
 
-    private void SyncNames()
+    private void SyncDirectory()
     {
         using var directory = FileSystem.OpenDirectory(Path);
         directory.Sync();

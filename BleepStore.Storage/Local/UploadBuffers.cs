@@ -8,8 +8,8 @@ namespace BleepStore.Storage.Local;
 /// </summary>
 internal static class UploadBuffers
 {
-    private const int Kept = 16;
+    private const int MaxArraysPerSize = 16;
 
     /// <summary>Sized for a blob write buffer or the largest pack entry, including its header and trailer.</summary>
-    public static ArrayPool<byte> Pool { get; } = ArrayPool<byte>.Create(2 * BlobWriter.BufferSize, Kept);
+    public static ArrayPool<byte> Pool { get; } = ArrayPool<byte>.Create(2 * BlobWriter.BufferSize, MaxArraysPerSize);
 }

@@ -10,12 +10,12 @@ internal sealed class ChunkedBytes
     public long Length { get; private set; }
 
     /// <summary>Returns a nonempty buffer to fill. One byte beyond the declared length detects the end of the source or an overrun.</summary>
-    public Memory<byte> Room(long? announced)
+    public Memory<byte> GetMemory(long? declaredLength)
     {
         int filled = (int)(Length % ChunkSize);
         if (Length == (long)_chunks.Count * ChunkSize)
         {
-            long wanted = announced is long length ? length - Length + 1 : ChunkSize;
+            long wanted = declaredLength is long length ? length - Length + 1 : ChunkSize;
             _chunks.Add(GC.AllocateUninitializedArray<byte>((int)Math.Clamp(wanted, 1, ChunkSize)));
         }
 
@@ -24,7 +24,7 @@ internal sealed class ChunkedBytes
 
     public void Advance(int count) => Length += count;
 
-    /// <summary>Releases unused capacity. Do not call <see cref="Room"/> afterward.</summary>
+    /// <summary>Releases unused capacity. Do not call <see cref="GetMemory"/> afterward.</summary>
     public void Trim()
     {
         if (_chunks.Count == 0)
@@ -55,7 +55,7 @@ internal sealed class ChunkedBytes
 }
 
 /// <summary>Reads a range of an in-memory blob. Remains valid if the blob is deleted.</summary>
-internal sealed class ChunkedReadStream(ChunkedBytes bytes, long offset, long length) : ForwardStream
+internal sealed class ChunkedReadStream(ChunkedBytes bytes, long offset, long length) : ReadOnlyStream
 {
     private readonly long _end = offset + length;
     private long _position = offset;

@@ -20,7 +20,7 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
     public bool IsDurable => false;
 
     /// <inheritdoc/>
-    public long? FreeBytes => maxSizeBytes is long most ? Math.Max(0, most - Interlocked.Read(ref _used)) : null;
+    public long? FreeBytes => maxSizeBytes is long limit ? Math.Max(0, limit - Interlocked.Read(ref _used)) : null;
 
     /// <inheritdoc/>
     public async ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
@@ -34,7 +34,7 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
             while (true)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                int read = await content.ReadAsync(bytes.Room(length), cancellationToken);
+                int read = await content.ReadAsync(bytes.GetMemory(length), cancellationToken);
                 if (read == 0)
                 {
                     break;
@@ -53,9 +53,9 @@ public sealed class MemoryObjectStorage(long? maxSizeBytes = null) : IObjectStor
                 }
             }
 
-            if (length is long announced && bytes.Length != announced)
+            if (length is long declaredLength && bytes.Length != declaredLength)
             {
-                throw new EndOfStreamException($"The source of blob {address.Id} has {bytes.Length} bytes; expected {announced}.");
+                throw new EndOfStreamException($"The source of blob {address.Id} has {bytes.Length} bytes; expected {declaredLength}.");
             }
 
             bytes.Trim();

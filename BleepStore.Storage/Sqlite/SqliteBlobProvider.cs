@@ -23,7 +23,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     private const string Settings = "PRAGMA page_size = 32768; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;";
     private const string PurgeSettings = "PRAGMA synchronous = NORMAL;";
 
-    private const string Highest =
+    private const string MaxContentNumberSql =
         "SELECT max((SELECT coalesce(max(place), 0) >> 26 FROM frames), (SELECT coalesce(max(content), 0) FROM objects), (SELECT coalesce(max(content), 0) FROM dead))";
 
     private const string Schema = """
@@ -39,7 +39,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     private readonly SqliteDatabase _writer;
     private readonly SqliteDatabase _purger;
     private readonly ConcurrentBag<SqliteDatabase> _readers = [];
-    private readonly SemaphoreSlim _writing = new(1);
+    private readonly SemaphoreSlim _writeLock = new(1);
     private readonly Dictionary<long, int> _reads = [];
     private readonly HashSet<long> _deleted;
     private long _content;
@@ -62,7 +62,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
             _purger = Connect(PurgeSettings);
             using var names = _fileSystem.OpenDirectory(directory);
             names.Sync();
-            _content = _writer.Cached(Highest).First(row => row.Int64(0));
+            _content = _writer.Cached(MaxContentNumberSql).First(row => row.Int64(0));
             _deleted = mayRemove ? [.. _writer.Cached("SELECT content FROM dead").All(int.MaxValue, row => row.Int64(0))] : [];
         }
         catch
@@ -76,7 +76,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     public string Name => BackendName;
 
-    public string Place => _path;
+    public string Location => _path;
 
     public int MaximumParts => int.MaxValue;
 
@@ -152,17 +152,17 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     }
 
     /// <summary>Purges unreferenced content, which includes incomplete uploads from earlier processes.</summary>
-    public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isDead, string? next, CancellationToken cancellationToken)
+    public async Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken)
     {
         await PurgeAsync(cancellationToken);
         return null;
     }
 
-    public ProviderFault Explain(Exception exception) => exception switch
+    public ProviderFault Classify(Exception exception) => exception switch
     {
-        ProviderRefusalException e => e.Fault,
-        SqliteEngineException { IsFull: true } => new ProviderFault(FaultKind.Full, exception.Message),
-        _ => new ProviderFault(FaultKind.Refused, exception.Message),
+        ProviderRequestException e => e.Fault,
+        SqliteException { IsFull: true } => new ProviderFault(FaultKind.Full, exception.Message),
+        _ => new ProviderFault(FaultKind.Rejected, exception.Message),
     };
 
     public ValueTask DisposeAsync()
@@ -180,7 +180,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     private static (long Number, long Length) Find(SqliteDatabase connection, string name)
         => connection.Cached("SELECT content, length FROM objects WHERE name = ?").Bind(name).First<(long, long)?>(row => (row.Int64(0), row.Int64(1)))
-            ?? throw new ProviderRefusalException(FaultKind.Absent, $"{name} does not exist");
+            ?? throw new ProviderRequestException(FaultKind.NotFound, $"{name} does not exist");
 
     /// <summary>Runs a query with exclusive use of a pooled connection.</summary>
     public T Read<T>(Func<SqliteDatabase, T> read)
@@ -214,7 +214,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     private async Task WriteAsync(Action work, CancellationToken cancellationToken)
     {
-        await _writing.WaitAsync(cancellationToken);
+        await _writeLock.WaitAsync(cancellationToken);
         try
         {
             // The commit blocks on disk I/O.
@@ -222,7 +222,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         }
         finally
         {
-            _writing.Release();
+            _writeLock.Release();
         }
     }
 
@@ -231,7 +231,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         _writer.Cached("INSERT INTO objects VALUES (?, ?, ?) ON CONFLICT DO NOTHING").Bind(name).Bind(number).Bind(length).Run();
         if (_writer.Changes == 0)
         {
-            throw new ProviderRefusalException(FaultKind.Exists, $"{name} already exists");
+            throw new ProviderRequestException(FaultKind.Exists, $"{name} already exists");
         }
     }
 
@@ -248,11 +248,11 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         if (_writer.Cached("DELETE FROM objects WHERE name = ? RETURNING content").Bind(name).First<long?>(row => row.Int64(0)) is { } number
             && _writer.Cached("SELECT count(*) FROM objects WHERE content = ?").Bind(number).First(row => row.Int64(0)) == 0)
         {
-            Forget(number);
+            MarkUnreferenced(number);
         }
     }
 
-    private void Forget(long number)
+    private void MarkUnreferenced(long number)
     {
         _writer.Cached("INSERT OR IGNORE INTO dead VALUES (?)").Bind(number).Run();
         lock (_reads)
@@ -266,7 +266,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     {
         while (true)
         {
-            await _writing.WaitAsync(cancellationToken);
+            await _writeLock.WaitAsync(cancellationToken);
             try
             {
                 long? number;
@@ -284,7 +284,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
             }
             finally
             {
-                _writing.Release();
+                _writeLock.Release();
             }
         }
     }
@@ -346,7 +346,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
                     provider._writer.Cached("DELETE FROM dead WHERE content = ?").Bind(number).Run();
                     if (provider._writer.Changes == 0)
                     {
-                        throw new ProviderRefusalException(FaultKind.Absent, $"the upload of {name} is no longer active");
+                        throw new ProviderRequestException(FaultKind.NotFound, $"the upload of {name} is no longer active");
                     }
 
                     provider.Publish(name, number, _length);
@@ -362,7 +362,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
                 {
                     if (provider._writer.Cached("SELECT count(*) FROM objects WHERE content = ?").Bind(number).First(row => row.Int64(0)) == 0)
                     {
-                        provider.Forget(number);
+                        provider.MarkUnreferenced(number);
                     }
                 },
                 cancellationToken);

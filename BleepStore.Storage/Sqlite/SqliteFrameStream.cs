@@ -3,7 +3,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Sqlite;
 
 /// <summary>Reads a range of content frame by frame.</summary>
-internal sealed class SqliteFrameStream(SqliteBlobProvider provider, long number, long start, long end) : ForwardStream
+internal sealed class SqliteFrameStream(SqliteBlobProvider provider, long number, long start, long end) : ReadOnlyStream
 {
     private long _position = start;
     private bool _isDisposed;
@@ -31,7 +31,7 @@ internal sealed class SqliteFrameStream(SqliteBlobProvider provider, long number
         }));
         if (read == 0)
         {
-            throw new ProviderRefusalException(FaultKind.OutOfRange, "a frame is missing");
+            throw new ProviderRequestException(FaultKind.OutOfRange, "a frame is missing");
         }
 
         _position += read;

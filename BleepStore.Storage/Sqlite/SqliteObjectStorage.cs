@@ -11,6 +11,6 @@ public static class SqliteObjectStorage
     /// <exception cref="FileSystem.StoreLockedException">Another process has locked the database.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(string path, bool mayRemove, TimeProvider time, CancellationToken cancellationToken)
 #pragma warning disable CA2000 // The storage disposes it.
-        => GatewayObjectStorage.OpenAsync(new SqliteBlobProvider(path, mayRemove), cancellationToken, new ProviderPatience { Settling = TimeSpan.Zero }, time);
+        => GatewayObjectStorage.OpenAsync(new SqliteBlobProvider(path, mayRemove), cancellationToken, new ProviderTimeouts { InFlightGrace = TimeSpan.Zero }, time);
 #pragma warning restore CA2000
 }

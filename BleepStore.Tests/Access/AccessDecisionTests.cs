@@ -3,7 +3,7 @@ using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Golden;
-using static BleepStore.Tests.Access.PolicyBed;
+using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
@@ -66,7 +66,7 @@ public sealed class AccessDecisionTests : IAsyncLifetime
                     table.Append($"  {identityName,-20}");
                     _attack.Policies.Set(AttackHost.Powerless, identity, session);
                     _attack.Policies.Set(AttackHost.Stranger, identity, session);
-                    foreach (var (name, who) in Callers.Where(caller => identityName == "no identity policy" || caller.Who?.HasAccountRights == false))
+                    foreach (var (name, who) in Callers.Where(caller => identityName == "no identity policy" || caller.Who?.HasFullAccountAccess == false))
                     {
                         var answer = await bed.CallAsync(who, "GET", "/key");
                         answer.Status.ShouldBeOneOf(200, 403);

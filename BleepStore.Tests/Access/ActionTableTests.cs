@@ -84,7 +84,7 @@ public sealed class ActionTableTests : IAsyncLifetime
         }
     }
 
-    private System.Collections.Immutable.ImmutableArray<Demand> Demands(SampleRequests samples, S3OperationDefinition definition) => definition.Demands(samples.Of(_attack, definition).ToIncoming());
+    private System.Collections.Immutable.ImmutableArray<AccessRequirement> Demands(SampleRequests samples, S3OperationDefinition definition) => definition.Requirements(samples.Of(_attack, definition).ToIncoming());
 
     private static string Statement(string effect, string action) => $"{{'Effect':'{effect}','Action':'{action}','Resource':'*'}}";
 }

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
-using static BleepStore.Tests.Access.PolicyBed;
+using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
@@ -86,15 +86,15 @@ public sealed class AuthorizationAttackTests : IAsyncLifetime
         (await bed.OutcomeAsync(null, "GET", $"/key?{Uri.EscapeDataString(name)}={Uri.EscapeDataString(value)}")).ShouldBe("403 AccessDenied");
     }
 
-    private Task<RawAnswer> DeleteAsync(PolicyBed bed, string objects)
+    private Task<RawClientResponse> DeleteAsync(PolicyFixture bed, string objects)
     {
         var body = $"<Delete>{objects}</Delete>";
         return bed.CallAsync(S3TestHost.Bob, "POST", "?delete", body, ("Content-MD5", Convert.ToBase64String(MD5.HashData(Encoding.UTF8.GetBytes(body)))));
     }
 
-    private Task<RawAnswer> EnableVersionsAsync(PolicyBed bed)
+    private Task<RawClientResponse> EnableVersionsAsync(PolicyFixture bed)
         => _attack.MustAsync(S3TestHost.Alice, "PUT", $"/{bed.Bucket}?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
 
-    private async Task<string> CopyAsync(PolicyBed bed, string source)
+    private async Task<string> CopyAsync(PolicyFixture bed, string source)
         => (await _attack.CallAsync(S3TestHost.Bob, "PUT", $"/{bed.Bucket}-bob/copy", "", ("x-amz-copy-source", $"/{bed.Bucket}/{source}"))).Outcome;
 }

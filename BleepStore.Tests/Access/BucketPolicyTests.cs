@@ -1,6 +1,6 @@
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyBed;
+using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 

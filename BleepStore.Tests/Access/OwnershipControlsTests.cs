@@ -1,5 +1,5 @@
 using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyBed;
+using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
@@ -131,6 +131,6 @@ public sealed class OwnershipControlsTests : IAsyncLifetime
         (await bed.CallAsync(S3TestHost.Alice, "GET", "/shared?acl")).Elements("ID").ShouldBe(["bob", "bob", "alice"]);
     }
 
-    private static Task<string> SetAsync(PolicyBed bed, string ownership)
+    private static Task<string> SetAsync(PolicyFixture bed, string ownership)
         => bed.OutcomeAsync(S3TestHost.Alice, "PUT", "?ownershipControls", $"<OwnershipControls><Rule><ObjectOwnership>{ownership}</ObjectOwnership></Rule></OwnershipControls>");
 }

@@ -3,7 +3,7 @@ using System.Text;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
-using static BleepStore.Tests.Access.PolicyBed;
+using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
@@ -187,7 +187,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
         (await bed.OutcomeAsync(S3TestHost.Alice, "GET", "")).ShouldBe("403 AccessDenied");
     }
 
-    private Task<RawAnswer> BatchAsync(PolicyBed bed, Credential who, params string[] keys)
+    private Task<RawClientResponse> BatchAsync(PolicyFixture bed, Credential who, params string[] keys)
     {
         var document = $"<Delete>{string.Concat(keys.Select(key => key.EndsWith(" version", StringComparison.Ordinal)
             ? $"<Object><Key>{key[..^8]}</Key><VersionId>null</VersionId></Object>"

@@ -1,5 +1,5 @@
 using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyBed;
+using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
@@ -112,7 +112,7 @@ public sealed class PublicAccessBlockTests : IAsyncLifetime
         (await bed.OutcomeAsync(S3TestHost.Bob, "GET", "/key")).ShouldBe("403 AccessDenied");
     }
 
-    private static async Task BlockAsync(PolicyBed bed, params string[] settings)
+    private static async Task BlockAsync(PolicyFixture bed, params string[] settings)
     {
         var body = $"<PublicAccessBlockConfiguration>{string.Concat(settings.Select(name => $"<{name}>true</{name}>"))}</PublicAccessBlockConfiguration>";
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "?publicAccessBlock", body)).ShouldBe("200");

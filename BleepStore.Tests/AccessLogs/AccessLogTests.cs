@@ -196,7 +196,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
         await bucket.PutDocumentAsync(
             "logging", $"<BucketLoggingStatus><LoggingEnabled><TargetBucket>{bucket.Name}</TargetBucket><TargetPrefix>l/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>");
         await bucket.GetAsync("key");
-        using var limit = new CancellationTokenSource(Patience.Limit);
+        using var limit = new CancellationTokenSource(TestTimeout.Limit);
         while ((await bucket.SendAsync("GET", null, "prefix=l/", null)).Elements("Key").Count == 0)
         {
             limit.IsCancellationRequested.ShouldBeFalse("no log came");

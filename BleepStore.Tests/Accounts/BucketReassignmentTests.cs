@@ -19,7 +19,7 @@ public sealed class BucketReassignmentTests : IDisposable
         await CreateAbandonedBucketAsync(engine);
         await using var server = await StartAsync(engine, _ => { });
         var root = new QueryClient(server);
-        await Patience.UntilAsync(() => server.Log.Lines.Any(line => line.Contains("Account former owns buckets", StringComparison.Ordinal)));
+        await TestTimeout.UntilAsync(() => server.Log.Lines.Any(line => line.Contains("Account former owns buckets", StringComparison.Ordinal)));
         (await ReassignAsync(server, 0, "--from", "former", "--dry-run")).ShouldContain("photos");
         (await root.S3Async("GET", "/photos/a")).Status.ShouldBe(403);
 
@@ -71,7 +71,7 @@ public sealed class BucketReassignmentTests : IDisposable
     {
         await using var output = new StringWriter();
         string[] command = ["bucket", "reassign", .. arguments, "--url", server.AdminEndpoint!.ToString()];
-        (await CommandLineRun.RunAsync(command, new Dictionary<string, string>(), output, output)).ShouldBe(exitCode, output.ToString());
+        (await CommandLineApp.RunAsync(command, new Dictionary<string, string>(), output, output)).ShouldBe(exitCode, output.ToString());
         return output.ToString();
     }
 

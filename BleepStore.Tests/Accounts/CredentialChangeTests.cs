@@ -150,7 +150,7 @@ public sealed class CredentialChangeTests : IDisposable
     {
         await using var output = new StringWriter();
         var environment = new Dictionary<string, string> { ["BLEEPSTORE__AUTH__ACCESS_KEY"] = accessKey, ["BLEEPSTORE__AUTH__SECRET_KEY"] = "root-secret" };
-        (await CommandLineRun.RunAsync(arguments, environment, output, output)).ShouldBe(0, output.ToString());
+        (await CommandLineApp.RunAsync(arguments, environment, output, output)).ShouldBe(0, output.ToString());
     }
 
     private Task<TestServer> StartAsync(string accessKey, string secret = "root-secret", Action<TestServerOptions>? configure = null) => TestServer.StartAsync(options =>

@@ -95,7 +95,7 @@ public sealed class SharedStoreCredentialTests : IDisposable
 
     private async Task<TestServer> StartAsync(string name, Action<TestServerOptions>? configure = null)
     {
-        var postgres = await SharedDatabases.GetPostgresAsync();
+        var postgres = await SharedServers.GetPostgresAsync();
         return await TestServer.StartAsync(options =>
         {
             options.Set("metadata.engine", "postgres").Set("metadata.postgres.connection_string", postgres.ConnectionString)

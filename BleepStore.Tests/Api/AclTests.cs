@@ -257,7 +257,7 @@ public sealed class AclTests : IAsyncLifetime
         CultureInfo.InvariantCulture,
         $"<Grant><Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"{type}\">{inner}</Grantee><Permission>{permission}</Permission></Grant>");
 
-    private static string Grants(RawAnswer answer)
+    private static string Grants(RawClientResponse answer)
         => string.Join(", ", XDocument.Parse(answer.Text).Descendants().Where(element => element.Name.LocalName == "Grant").Select(grant =>
         {
             string? Text(string name) => grant.Descendants().FirstOrDefault(element => element.Name.LocalName == name)?.Value;

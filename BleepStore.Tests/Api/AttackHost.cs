@@ -16,7 +16,7 @@ public sealed class AttackHost : IAsyncLifetime
     /// <summary>A user of Alice's account that no policy has given rights.</summary>
     internal static readonly Credential Powerless = new("user-key", "user-secret", "alice", "Alice", IsRoot: false, Active: true)
     {
-        HasAccountRights = false,
+        HasFullAccountAccess = false,
         Arn = "arn:aws:iam::111111111111:user/powerless",
         User = "powerless",
     };
@@ -24,7 +24,7 @@ public sealed class AttackHost : IAsyncLifetime
     /// <summary>A user of Bob's account, alike.</summary>
     internal static readonly Credential Stranger = new("stranger-key", "stranger-secret", "bob", "Bob", IsRoot: false, Active: true)
     {
-        HasAccountRights = false,
+        HasFullAccountAccess = false,
         Arn = "arn:aws:iam::222222222222:user/stranger",
         User = "stranger",
     };
@@ -64,12 +64,12 @@ public sealed class AttackHost : IAsyncLifetime
 
     internal TestRequest New(string method, string target) => new(method, target, Host.Endpoint.Authority);
 
-    internal Task<RawAnswer> SendAsync(TestRequest request) => RawClient.SendAsync(Host.Endpoint, request.ToBytes(), Cancellation);
+    internal Task<RawClientResponse> SendAsync(TestRequest request) => RawClient.SendAsync(Host.Endpoint, request.ToBytes(), Cancellation);
 
-    internal Task<RawAnswer> SendAsync(byte[] request) => RawClient.SendAsync(Host.Endpoint, request, Cancellation);
+    internal Task<RawClientResponse> SendAsync(byte[] request) => RawClient.SendAsync(Host.Endpoint, request, Cancellation);
 
     /// <summary>Sends a request signed by <paramref name="who"/>, or unsigned for null.</summary>
-    internal Task<RawAnswer> CallAsync(Credential? who, string method, string target, string body = "", params (string Name, string Value)[] headers)
+    internal Task<RawClientResponse> CallAsync(Credential? who, string method, string target, string body = "", params (string Name, string Value)[] headers)
     {
         var request = New(method, target).WithBody(body);
         foreach (var (name, value) in headers)
@@ -80,7 +80,7 @@ public sealed class AttackHost : IAsyncLifetime
         return CallAsync(who, request);
     }
 
-    internal Task<RawAnswer> CallAsync(Credential? who, TestRequest request)
+    internal Task<RawClientResponse> CallAsync(Credential? who, TestRequest request)
     {
         if (who is not null)
         {
@@ -91,7 +91,7 @@ public sealed class AttackHost : IAsyncLifetime
     }
 
     /// <summary>Sends a request that must succeed.</summary>
-    internal async Task<RawAnswer> MustAsync(Credential? who, string method, string target, string body = "", params (string Name, string Value)[] headers)
+    internal async Task<RawClientResponse> MustAsync(Credential? who, string method, string target, string body = "", params (string Name, string Value)[] headers)
     {
         var answer = await CallAsync(who, method, target, body, headers);
         (answer.Status / 100).ShouldBe(2, $"{method} {target}: {answer.Status} {answer.Text}");

@@ -206,7 +206,7 @@ public sealed class BucketNameTests
         await attack.MustAsync(S3TestHost.Alice, "PUT", "/bucket/key", "content");
 
         // Signed in origin form, as clients do behind a proxy.
-        async Task<RawAnswer> AbsoluteAsync(string host, string headerHost, string target)
+        async Task<RawClientResponse> AbsoluteAsync(string host, string headerHost, string target)
         {
             var request = new TestRequest("GET", target, host);
             AttackHost.Signer(S3TestHost.Alice).SignHeader(request, AttackHost.Now);
@@ -250,6 +250,6 @@ public sealed class BucketNameTests
         return attack;
     }
 
-    private static Task<RawAnswer> ByHostAsync(AttackHost attack, string host, string target)
+    private static Task<RawClientResponse> ByHostAsync(AttackHost attack, string host, string target)
         => attack.CallAsync(S3TestHost.Alice, new TestRequest("GET", target, host));
 }

@@ -121,7 +121,7 @@ public sealed class DeleteObjectsTests : IAsyncLifetime
         (await DeleteAsync($"<Delete>{keys}</Delete>")).Elements("Deleted").Count.ShouldBe(1000);
     }
 
-    private Task<RawAnswer> DeleteAsync(string document) => _attack.CallAsync(
+    private Task<RawClientResponse> DeleteAsync(string document) => _attack.CallAsync(
         S3TestHost.Alice, "POST", "/batch?delete", document, ("Content-MD5", Convert.ToBase64String(MD5.HashData(Encoding.UTF8.GetBytes(document)))));
 
     private static string Document(IEnumerable<int> keys)

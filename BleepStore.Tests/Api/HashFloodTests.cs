@@ -5,7 +5,7 @@ using BleepStore.Tests.Http;
 namespace BleepStore.Tests.Api;
 
 /// <summary>Thousands of names at once, all different or all the same, wherever a request can carry names: answered soon, and refused where they are too many.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(NonParallel))]
 public sealed class HashFloodTests : IAsyncLifetime
 {
     private static readonly TimeSpan s_soon = TimeSpan.FromSeconds(3);
@@ -126,7 +126,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     private static IEnumerable<string> Names(int count, bool isSame, string prefix)
         => Enumerable.Range(0, count).Select(number => isSame ? prefix : prefix + number.ToString(CultureInfo.InvariantCulture));
 
-    private async Task<RawAnswer> SoonAsync(TestRequest request)
+    private async Task<RawClientResponse> SoonAsync(TestRequest request)
     {
         var before = Environment.CpuUsage.TotalTime;
         var answer = await _attack.CallAsync(S3TestHost.Alice, request);

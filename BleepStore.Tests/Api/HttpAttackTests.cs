@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Api;
 
 /// <summary>What can be done with HTTP itself: framing that lies, headers that break answers, clients that stop.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(NonParallel))]
 public sealed class HttpAttackTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new(TestEngines.Durable);

@@ -97,11 +97,11 @@ public sealed class LateAnswerTests
     public async Task Work_that_never_waits_is_not_waited_for()
     {
         using var answered = new ManualResetEventSlim();
-        var damage = new ReadDamage(new DamageCounts(), NullLogger<ReadDamage>.Instance);
-        var response = new LateAnswers(damage, NullLogger<LateAnswers>.Instance).Answer(
+        var damage = new CorruptionReporter(new CorruptionCounters(), NullLogger<CorruptionReporter>.Instance);
+        var response = new DeferredResponses(damage, NullLogger<DeferredResponses>.Instance).Start(
             "id", "bucket", "key", HeldContent.None, () => Task.FromResult(answered.Wait(TimeSpan.FromSeconds(10), Token) ? S3Response.Ok() : S3Response.NoContent()));
         answered.Set();
-        (await response.Late!).Status.ShouldBe(200);
+        (await response.Deferred!).Status.ShouldBe(200);
     }
 
     private static async Task<RawConnection> SendCopyAsync(TestBucket bucket)
@@ -121,7 +121,7 @@ public sealed class LateAnswerTests
             var inner = (IObjectStorage)services.Last(service => service.ServiceType == typeof(IObjectStorage)).ImplementationInstance!;
             services.AddSingleton<IObjectStorage>(storage = new GatedStorage(inner));
             services.AddSingleton(new InlineLimit(0));
-            var damage = new ReadDamage(new DamageCounts(), NullLogger<ReadDamage>.Instance);
+            var damage = new CorruptionReporter(new CorruptionCounters(), NullLogger<CorruptionReporter>.Instance);
             services.AddSingleton(new S3ResponseWriter(TimeProvider.System, damage, NullLogger<S3ResponseWriter>.Instance)
             {
                 KeepAliveInterval = interval ?? TimeSpan.FromMilliseconds(5),

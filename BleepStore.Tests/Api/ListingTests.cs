@@ -202,14 +202,14 @@ public sealed class ListingTests(ListingTests.Fixture fixture) : IClassFixture<L
         page.Element("Marker").ShouldBe("%C3%BC");
     }
 
-    private Task<RawAnswer> ListAsync(int version, string prefix, string delimiter, string after, int size)
+    private Task<RawClientResponse> ListAsync(int version, string prefix, string delimiter, string after, int size)
     {
         var name = version == 2 ? "continuation-token" : "marker";
         return Attack.MustAsync(S3TestHost.Alice, "GET", $"/list?{(version == 2 ? "list-type=2&" : "")}encoding-type=url&max-keys={size}"
             + $"&prefix={Uri.EscapeDataString(prefix)}&delimiter={Uri.EscapeDataString(delimiter)}{(after.Length == 0 ? "" : $"&{name}={Uri.EscapeDataString(after)}")}");
     }
 
-    private static IEnumerable<string> CommonPrefixes(RawAnswer page) => page.Elements("CommonPrefixes");
+    private static IEnumerable<string> CommonPrefixes(RawClientResponse page) => page.Elements("CommonPrefixes");
 
     private IEnumerable<string> Compute(string prefix, string delimiter)
         => fixture.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))

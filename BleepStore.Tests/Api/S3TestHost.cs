@@ -91,7 +91,7 @@ internal sealed class S3TestHost : IAsyncDisposable
         builder.Services.AddSingleton<ICredentialLookup>(new FixedCredentials());
         builder.Services.AddSingleton<ICrashPoints>(NoCrashPoints.Instance);
         builder.Services.AddSingleton(RootKey.Generate());
-        builder.Services.AddSingleton(EncryptionParts.Settings);
+        builder.Services.AddSingleton(TestEncryption.Settings);
         builder.Services.AddSingleton(new FreeSpaceGuard(() => new DiskSpace(null, Total: null), () => new DiskSpace(null, Total: null), minFree: 0, TimeProvider.System));
         builder.Services.AddS3(new S3Settings(Region, domains, 5L << 30, TimeSpan.FromDays(7), SignatureV2Mode.Presigned));
         configure?.Invoke(builder.Services);
@@ -163,7 +163,7 @@ internal sealed class S3TestHost : IAsyncDisposable
         root?.Claim(metadata.StoreId, boot);
         services.AddSingleton(metadata);
         services.AddSingleton(storage);
-        services.AddSingleton(InlineLimit.Of(InlineThreshold, metadata.MaxInlineBytes));
+        services.AddSingleton(InlineLimit.Create(InlineThreshold, metadata.MaxInlineBytes));
         services.AddSingleton(new BlobIdSource(0, boot));
         services.AddSingleton(new NodeBoot(0, boot));
     }

@@ -278,7 +278,7 @@ public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture) :
         request.Set("Authorization", authorization[..^1] + (authorization[^1] == '0' ? '1' : '0'));
     }
 
-    private static void Check(RawAnswer answer, S3OperationDefinition definition, string form, string what, bool isPresigned, string code)
+    private static void Check(RawClientResponse answer, S3OperationDefinition definition, string form, string what, bool isPresigned, string code)
     {
         var isUpload = definition.Name is "PutObject" or "UploadPart";
         var expected = form switch
@@ -292,7 +292,7 @@ public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture) :
         Expect(answer, definition, expected, what);
     }
 
-    private static void Expect(RawAnswer answer, S3OperationDefinition definition, string expected, string what)
+    private static void Expect(RawClientResponse answer, S3OperationDefinition definition, string expected, string what)
     {
         // Each key of a batch has an answer of its own.
         var outcome = answer.Text.Contains("<Error><Key>object</Key><Code>AccessDenied</Code>", StringComparison.Ordinal) ? "403 AccessDenied" : answer.Outcome;

@@ -172,7 +172,7 @@ internal sealed class TestBucket
         // The collection in the background may have one batch in its hands: after two empty passes of ours in a row it has not.
         for (var empty = 0; empty < 2;)
         {
-            await Host.Services.GetRequiredService<ServerPresence>().FindOthersAsync(TestContext.Current.CancellationToken);
+            await Host.Services.GetRequiredService<Heartbeat>().RefreshPeersAsync(TestContext.Current.CancellationToken);
             empty = await Host.Collector.CollectBatchAsync(TestContext.Current.CancellationToken) ? 0 : empty + 1;
         }
     }

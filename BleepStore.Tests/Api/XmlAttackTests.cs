@@ -5,7 +5,7 @@ using BleepStore.Tests.Http;
 namespace BleepStore.Tests.Api;
 
 /// <summary>Hostile XML to every operation that takes a document: refused soon, with bounded memory, without effect.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(NonParallel))]
 public sealed class XmlAttackTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new();
@@ -137,7 +137,7 @@ public sealed class XmlAttackTests : IAsyncLifetime
         (await _attack.CallAsync(S3TestHost.Alice, "GET", "/xml/object")).Outcome.ShouldBe("404 NoSuchKey");
     }
 
-    private async Task<RawAnswer> SendAsync(string method, string target, byte[] document, bool isHttpChunked = false)
+    private async Task<RawClientResponse> SendAsync(string method, string target, byte[] document, bool isHttpChunked = false)
     {
         var request = _attack.New(method, target.Replace("{uploadId}", _samples.UploadId, StringComparison.Ordinal));
         request.Body = document;

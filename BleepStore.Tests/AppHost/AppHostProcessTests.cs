@@ -44,7 +44,7 @@ public sealed class AppHostProcessTests
     {
         const string mark = "S3 endpoint ";
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        patience.CancelAfter(Patience.Limit);
+        patience.CancelAfter(TestTimeout.Limit);
         while (true)
         {
             if (run.Log.Lines.FirstOrDefault(line => line.Contains(mark, StringComparison.Ordinal)) is { } found)

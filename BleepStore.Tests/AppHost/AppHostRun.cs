@@ -48,7 +48,7 @@ internal sealed class AppHostRun : IDisposable
     public async Task ExitedAsync()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await _process.WaitForExitAsync(cancellationToken).WaitAsync(Patience.Limit, cancellationToken);
+        await _process.WaitForExitAsync(cancellationToken).WaitAsync(TestTimeout.Limit, cancellationToken);
     }
 
     /// <summary>Waits for the end of everything that was started below.</summary>
@@ -59,7 +59,7 @@ internal sealed class AppHostRun : IDisposable
             try
             {
                 using var process = Process.GetProcessById(processId);
-                await process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Patience.Limit, TestContext.Current.CancellationToken);
+                await process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken);
             }
             catch (ArgumentException)
             {

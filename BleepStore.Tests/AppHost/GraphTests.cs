@@ -18,7 +18,7 @@ namespace BleepStore.Tests.AppHost;
 public sealed class GraphTests
 {
     // Covers a whole test, which starts several dependent processes in sequence.
-    private static readonly TimeSpan GraphTimeout = 3 * Patience.Limit;
+    private static readonly TimeSpan GraphTimeout = 3 * TestTimeout.Limit;
 
     [Fact]
     public async Task An_object_comes_back_as_it_was_put()
@@ -96,7 +96,7 @@ public sealed class GraphTests
 
             // Each was tried when it was configured, and then told what it asked for.
             using var admin = new AdminClient(ConfigurationLoader.Load(new Dictionary<string, SourcedValue>()), graph.GetEndpoint("bleepstore", "admin").ToString());
-            await Patience.UntilAsync(async () =>
+            await TestTimeout.UntilAsync(async () =>
             {
                 using var events = JsonDocument.Parse(await admin.SendAsync("GET", "/admin/events", body: null, limit.Token));
                 var delivered = events.RootElement.GetProperty("targets").EnumerateArray().ToDictionary(target => target.GetProperty("name").GetString()!, target => target.GetProperty("delivered").GetInt64());

@@ -6,7 +6,7 @@ namespace BleepStore.Tests.AppHost;
 
 /// <summary>The committed manifest is what Aspire's publisher writes of the default profile.</summary>
 /// <remarks>Runs alone because it creates a temporary file in the repository, which other tests scan.</remarks>
-[Collection(nameof(Alone))]
+[Collection(nameof(NonParallel))]
 public sealed class ManifestTests
 {
     [Fact]

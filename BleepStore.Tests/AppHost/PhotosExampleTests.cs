@@ -13,7 +13,7 @@ public sealed class PhotosExampleTests
     public async Task A_project_that_refers_to_a_bucket_uses_it_without_any_setting()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(TestTimeout.Limit);
         var data = Directory.CreateTempSubdirectory("bleepstore-photos-");
         try
         {

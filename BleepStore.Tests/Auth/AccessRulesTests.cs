@@ -24,10 +24,10 @@ public sealed class AccessRulesTests
     private const string Ignored = "<PublicAccessBlockConfiguration><IgnorePublicAcls>true</IgnorePublicAcls></PublicAccessBlockConfiguration>";
     private const string Enforced = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>";
 
-    private static readonly Demand s_list = new("s3:ListBucket", S3Resource.Bucket, AclPermission.Read, "b");
-    private static readonly Demand s_get = new("s3:GetObject", S3Resource.Object, AclPermission.Read, "b", "k");
-    private static readonly Demand s_tag = new("s3:GetObjectTagging", S3Resource.Object, Permission: null, "b", "k");
-    private static readonly Demand s_ofNew = new("s3:PutObjectTagging", S3Resource.Bucket, Permission: null, "b", "k") { IsOfNewObject = true };
+    private static readonly AccessRequirement s_list = new("s3:ListBucket", S3Resource.Bucket, AclPermission.Read, "b");
+    private static readonly AccessRequirement s_get = new("s3:GetObject", S3Resource.Object, AclPermission.Read, "b", "k");
+    private static readonly AccessRequirement s_tag = new("s3:GetObjectTagging", S3Resource.Object, Permission: null, "b", "k");
+    private static readonly AccessRequirement s_ofNew = new("s3:PutObjectTagging", S3Resource.Bucket, Permission: null, "b", "k") { AppliesToNewObject = true };
 
     private readonly VerifierFixture _fixture = new();
 
@@ -39,7 +39,7 @@ public sealed class AccessRulesTests
             _fixture.Keys[account + "-user"] = _fixture.Keys[account] with
             {
                 AccessKey = account + "-user",
-                HasAccountRights = false,
+                HasFullAccountAccess = false,
                 Arn = $"arn:aws:iam::{AccountNumber.Of(account)}:user/{account}",
             };
         }
@@ -47,7 +47,7 @@ public sealed class AccessRulesTests
         _fixture.Keys["session"] = _fixture.Keys["owner"] with
         {
             AccessKey = "session",
-            HasAccountRights = false,
+            HasFullAccountAccess = false,
             Arn = Session,
             IssuerArn = Role,
             Session = new CallerSession(SessionKind.Role, "now", VerifierFixture.Now, VerifierFixture.Now.AddHours(1)),
@@ -90,7 +90,7 @@ public sealed class AccessRulesTests
     [InlineData("other", "s3:DeleteBucketPolicy", false)]
     [InlineData("", "s3:DeleteBucketPolicy", false)]
     public async Task Only_the_owner_itself_can_take_a_denying_policy_back(string caller, string action, bool isAllowed)
-        => (await AskAsync(caller, new Demand(action, S3Resource.Bucket, Bucket: "b"), Bucket("Deny *"), own: caller == "owner-user" ? "Allow" : "")).ShouldBe(isAllowed);
+        => (await AskAsync(caller, new AccessRequirement(action, S3Resource.Bucket, Bucket: "b"), Bucket("Deny *"), own: caller == "owner-user" ? "Allow" : "")).ShouldBe(isAllowed);
 
     [Theory]
     [InlineData("owner", "", true)]
@@ -99,7 +99,7 @@ public sealed class AccessRulesTests
     [InlineData("owner-user", "Deny", false)]
     [InlineData("", "", false)]
     public async Task On_the_service_the_callers_own_rights_decide(string caller, string own, bool isAllowed)
-        => (await AskAsync(caller, Demand.OnService("s3:ListAllMyBuckets"), bucket: null, own: own)).ShouldBe(isAllowed);
+        => (await AskAsync(caller, AccessRequirement.OnService("s3:ListAllMyBuckets"), bucket: null, own: own)).ShouldBe(isAllowed);
 
     [Theory]
     [InlineData("other", "Allow *", false)]
@@ -224,7 +224,7 @@ public sealed class AccessRulesTests
         return $$$"""{"Statement":{"Effect":"{{{words[0]}}}","Principal":{"AWS":"{{{principal}}}"},"Action":"{{{(words.Length > 2 ? words[2] : "s3:*")}}}","Resource":"*"}}""";
     }
 
-    private async Task<bool> AskAsync(string caller, Demand demand, BucketRecord? bucket, ObjectRecord? record = null, string own = "", string? session = null)
+    private async Task<bool> AskAsync(string caller, AccessRequirement demand, BucketRecord? bucket, ObjectRecord? record = null, string own = "", string? session = null)
     {
         var request = new TestRequest("GET", "/b/k");
         if (caller.Length > 0)
@@ -234,7 +234,7 @@ public sealed class AccessRulesTests
 
         var policies = new PrincipalPolicies(Documents(own), session is null ? null : Documents(session));
         var rules = new AccessRules(new OnePrincipal(policies), new StoreRegion("us-east-1"), _fixture.Clock);
-        var question = new AccessQuestion(await _fixture.VerifyAsync(request), GetObject.Definition, demand, bucket, record);
+        var question = new AuthorizationRequest(await _fixture.VerifyAsync(request), GetObject.Definition, demand, bucket, record);
         return await rules.IsAllowedAsync(question, TestContext.Current.CancellationToken);
     }
 

@@ -20,7 +20,7 @@ public sealed class CallerConditionKeysTests
 
     private static readonly Caller.Account s_user = s_root with
     {
-        HasAccountRights = false,
+        HasFullAccountAccess = false,
         Arn = "arn:aws:iam::111122223333:user/ann",
         PrincipalId = "AIDA",
         User = "ann",
@@ -66,7 +66,7 @@ public sealed class CallerConditionKeysTests
 
     private static Caller.Account OfSession(SessionKind kind, string? roleArn) => s_root with
     {
-        HasAccountRights = false,
+        HasFullAccountAccess = false,
         Arn = "arn:aws:sts::111122223333:session",
         PrincipalId = "AROA:now",
         Session = new CallerSession(kind, "now", s_now, s_now.AddHours(1)) { RoleArn = roleArn, SourceIdentity = "ann" },

@@ -15,8 +15,8 @@ namespace BleepStore.Tests.Auth;
 /// <summary>Every condition key of a request: its value where the request has one, and none where it has not.</summary>
 public sealed class RequestConditionKeysTests
 {
-    private static readonly Demand s_put = new("s3:PutObject", S3Resource.Object, Permission: null, "b", "k");
-    private static readonly Demand s_list = new("s3:ListBucket", S3Resource.Bucket, Permission: null, "b");
+    private static readonly AccessRequirement s_put = new("s3:PutObject", S3Resource.Object, Permission: null, "b", "k");
+    private static readonly AccessRequirement s_list = new("s3:ListBucket", S3Resource.Bucket, Permission: null, "b");
     private readonly VerifierFixture _fixture = new();
 
     [Theory]
@@ -147,18 +147,18 @@ public sealed class RequestConditionKeysTests
             "tagging", new string("<Tagging><TagSet><Tag><Key>team</Key><Value>red</Value></Tag></TagSet></Tagging>".AsSpan())),
     };
 
-    private Task<ImmutableArray<string>> AskAsync(TestRequest request, S3OperationDefinition definition, Demand demand, string key, byte[]? document = null)
+    private Task<ImmutableArray<string>> AskAsync(TestRequest request, S3OperationDefinition definition, AccessRequirement demand, string key, byte[]? document = null)
         => AskAsync(request, definition, demand, key, Bucket(), document);
 
     private async Task<ImmutableArray<string>> AskAsync(
-        TestRequest request, S3OperationDefinition definition, Demand demand, string key, BucketRecord? bucket, byte[]? document = null)
+        TestRequest request, S3OperationDefinition definition, AccessRequirement demand, string key, BucketRecord? bucket, byte[]? document = null)
     {
         request.IsTls = true;
         request.RemoteAddress = IPAddress.Parse("10.1.2.3");
         _fixture.Signer.SignHeader(request, VerifierFixture.Now);
         var verified = await _fixture.VerifyAsync(request);
         var record = new ObjectRecord { Key = "k", Acl = new AccessControlList("owner", []), Tags = [KeyValuePair.Create("old", "yes")] };
-        var question = new AccessQuestion(verified, definition, demand, bucket, record) { Document = document };
+        var question = new AuthorizationRequest(verified, definition, demand, bucket, record) { Document = document };
         return new RequestConditionKeys(question, new StoreRegion("us-east-1"), VerifierFixture.Now.AddSeconds(10)).Find(key);
     }
 }

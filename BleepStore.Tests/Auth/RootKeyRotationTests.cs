@@ -111,14 +111,14 @@ public sealed class RootKeyRotationTests : IDisposable
     {
         var key = RootKey.Generate();
         var (old, oldId) = (key.Wrap("secret"u8, "context"), key.Id);
-        key.IsWrappedByIt(old).ShouldBeTrue();
+        key.IsWrappedByCurrentKey(old).ShouldBeTrue();
 
-        key.Succeed(RootKey.Generate());
+        key.RotateTo(RootKey.Generate());
 
         key.Id.ShouldNotBe(oldId);
         key.FormerIds.ShouldBe([oldId]);
-        key.IsWrappedByIt(old).ShouldBeFalse();
-        key.IsWrappedByIt(key.Wrap("secret"u8, "context")).ShouldBeTrue();
+        key.IsWrappedByCurrentKey(old).ShouldBeFalse();
+        key.IsWrappedByCurrentKey(key.Wrap("secret"u8, "context")).ShouldBeTrue();
         Encoding.UTF8.GetString(key.Unwrap(old, "context")).ShouldBe("secret");
         Should.Throw<RootKeyException>(() => RootKey.Generate().Unwrap(old, "context"));
     }
@@ -149,7 +149,7 @@ public sealed class RootKeyRotationTests : IDisposable
 
         foreach (var row in await metadata.ListStoreKeysAsync(Token))
         {
-            former.IsWrappedByIt(row.WrappedKey.Span).ShouldBeFalse();
+            former.IsWrappedByCurrentKey(row.WrappedKey.Span).ShouldBeFalse();
         }
     }
 

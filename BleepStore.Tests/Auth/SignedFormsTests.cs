@@ -26,7 +26,7 @@ public sealed class SignedFormsTests
         {
             var request = new TestRequest("PUT", "/bucket/key", signedHost).With("x-amz-meta-name", text);
             new TestSigner(VerifierFixture.AccessKey, VerifierFixture.Secret) { Text = encoding }.SignHeader(request, VerifierFixture.Now);
-            var incoming = request.ToIncoming() with { Host = Inner, OtherHosts = [Outer, "s3.example.com:443"] };
+            var incoming = request.ToIncoming() with { Host = Inner, AlternateHosts = [Outer, "s3.example.com:443"] };
 
             if (isValid)
             {

@@ -15,7 +15,7 @@ internal sealed record DocumentedCase(string Area, string Name, string Page, IRe
 /// <param name="Body">Request body, with placeholders.</param>
 /// <param name="Expected">Null for a step that only has to succeed.</param>
 internal sealed record DocumentedExchange(
-    string Caller, string Method, string Target, IReadOnlyList<KeyValuePair<string, string>> Headers, string Body, DocumentedAnswer? Expected);
+    string Caller, string Method, string Target, IReadOnlyList<KeyValuePair<string, string>> Headers, string Body, DocumentedResponse? Expected);
 
 /// <summary>What a page promises of an answer; what it leaves open is not compared.</summary>
 /// <param name="Status">HTTP status.</param>
@@ -23,7 +23,7 @@ internal sealed record DocumentedExchange(
 /// <param name="Headers">Headers that must have these values.</param>
 /// <param name="Elements">Elements of the body that must have these texts, by name or path.</param>
 /// <param name="Body">The whole body, XML or text; null where it is not compared.</param>
-internal sealed record DocumentedAnswer(
+internal sealed record DocumentedResponse(
     int Status,
     string? Code,
     IReadOnlyList<KeyValuePair<string, string>> Headers,

@@ -177,7 +177,7 @@ internal static partial class DocumentedCaseFile
             }
         }
 
-        private void Add(DocumentedAnswer? expected)
+        private void Add(DocumentedResponse? expected)
         {
             var who = _request!.Groups["who"].Value;
             var inline = _request.Groups["body"];
@@ -197,7 +197,7 @@ internal static partial class DocumentedCaseFile
             var code = _status!.Groups["code"];
             _exchanges[^1] = _exchanges[^1] with
             {
-                Expected = new DocumentedAnswer(
+                Expected = new DocumentedResponse(
                     int.Parse(_status.Groups["status"].Value, CultureInfo.InvariantCulture),
                     code.Success ? code.Value : null,
                     [.. _headers],

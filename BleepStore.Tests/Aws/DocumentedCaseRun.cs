@@ -111,7 +111,7 @@ internal sealed class DocumentedCaseRun(S3TestHost host, DocumentedCase document
         }
     }
 
-    private void Check(DocumentedAnswer? expected, TestRequest request, RawResponse response, string text)
+    private void Check(DocumentedResponse? expected, TestRequest request, RawResponse response, string text)
     {
         CheckCommon(response, request, text);
         if (expected is null)

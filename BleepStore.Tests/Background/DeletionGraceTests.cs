@@ -14,14 +14,14 @@ public sealed class DeletionGraceTests
     [InlineData(true)]
     public async Task Each_blob_is_kept_for_the_grace_period_and_at_most_a_sixth_longer(bool restartsEveryMinute)
     {
-        await using var store = await GarbageBed.CreateAsync();
+        await using var store = await GarbageFixture.CreateAsync();
         var settings = DeletionSettings.Default with { GracePeriod = TimeSpan.FromHours(1) };
         var collector = CreateCollector();
         for (var minute = 1; minute <= 200; minute++)
         {
             await store.PutAsync("key");
             await store.DeleteAsync("key");
-            await GarbageBed.RunAsync(restartsEveryMinute ? CreateCollector() : collector);
+            await GarbageFixture.RunAsync(restartsEveryMinute ? CreateCollector() : collector);
             (await store.BlobsAsync()).Length.ShouldBeInRange(Math.Min(minute, 60), 70);
             store.Time.Advance(TimeSpan.FromMinutes(1));
         }

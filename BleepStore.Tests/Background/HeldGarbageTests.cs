@@ -13,7 +13,7 @@ public sealed class HeldGarbageTests
     [Fact]
     public async Task What_a_reader_names_stays_until_it_leaves_and_all_else_goes()
     {
-        await using var bed = await GarbageBed.CreateAsync();
+        await using var bed = await GarbageFixture.CreateAsync();
         var collector = bed.Collector();
         var (read, parts) = (await bed.PutAsync("read"), await bed.PutPartsAsync("parts", 3));
         await bed.PutAsync("other");
@@ -23,15 +23,15 @@ public sealed class HeldGarbageTests
         another.KeepOnly(HeldContent.Of(parts));
         await bed.DeleteAsync("read", "parts", "other");
 
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).ShouldBe([1, 2, 3, 4], "the fifth is a part that the object does not list");
 
         reader.Dispose();
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).ShouldBe([2, 3, 4]);
 
         another.Dispose();
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).ShouldBeEmpty();
         (await bed.GarbageAsync()).ShouldBeEmpty();
     }
@@ -39,7 +39,7 @@ public sealed class HeldGarbageTests
     [Fact]
     public async Task A_backup_holds_the_blobs_of_its_snapshot_that_it_has_not_copied()
     {
-        await using var bed = await GarbageBed.CreateAsync();
+        await using var bed = await GarbageFixture.CreateAsync();
         var collector = bed.Collector();
         for (var i = 1; i <= 3000; i++)
         {
@@ -56,24 +56,24 @@ public sealed class HeldGarbageTests
         await bed.PutAsync("new");
         await bed.DeleteAsync("new", "parts");
 
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).Length.ShouldBe(3004, "what came after the snapshot is gone, and the part that was no object's before it");
 
         // All but the last 500 of the 2,000, and two of the parts, are copied.
         copied = 1500;
         bed.Time.Advance(TimeSpan.FromMinutes(5));
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).Length.ShouldBe(1504);
 
         copied = 3002;
         bed.Time.Advance(TimeSpan.FromMinutes(5));
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).Length.ShouldBe(1002);
         (await bed.Metadata.ListPartsAsync(parts.UploadId!, after: 0, limit: 10, Token)).Select(part => part.PartNumber).ShouldBe([3, 4]);
 
         backup.Dispose();
         bed.Time.Advance(TimeSpan.FromMinutes(5));
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).Length.ShouldBe(1000);
         (await bed.GarbageAsync()).ShouldBeEmpty();
         (await bed.Metadata.FindManifestChunkAsync(parts.UploadId!, chunk: 0, Token)).ShouldBeNull();
@@ -87,7 +87,7 @@ public sealed class HeldGarbageTests
     public async Task Readers_and_writers_between_any_two_steps_of_the_collector_lose_nothing_and_leave_nothing(int run)
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261219) + run;
-        await using var bed = await GarbageBed.CreateAsync();
+        await using var bed = await GarbageFixture.CreateAsync();
         var storm = new ReaderStorm(bed, new Random(seed));
         var interruption = new Interruption(_ => true, storm.StepAsync);
         var collector = bed.Collector(InterruptedStore.Around<IMetadataStore>(bed.Metadata, interruption));
@@ -102,7 +102,7 @@ public sealed class HeldGarbageTests
         storm.ReadAfterDrop.ShouldBeGreaterThan(50, $"seed {seed}");
         for (var rest = 0; rest < 2; rest++)
         {
-            await GarbageBed.RunAsync(bed.Collector());
+            await GarbageFixture.RunAsync(bed.Collector());
         }
 
         (await bed.GarbageAsync()).ShouldBeEmpty($"seed {seed}");
@@ -111,7 +111,7 @@ public sealed class HeldGarbageTests
     }
 
     /// <summary>Does random steps of readers and writers, one at a time.</summary>
-    private sealed class ReaderStorm(GarbageBed bed, Random random)
+    private sealed class ReaderStorm(GarbageFixture bed, Random random)
     {
         private readonly ObjectReader _reader = new(bed.Metadata, bed.Storage);
         private readonly List<IAsyncEnumerator<bool>> _readers = [];

@@ -70,20 +70,20 @@ public sealed class UndeletableGarbageTests : IAsyncDisposable
     {
         const int parts = 120;
         const ulong damaged = 3;
-        await using var bed = await GarbageBed.CreateAsync();
+        await using var bed = await GarbageFixture.CreateAsync();
         await bed.PutPartsAsync("key", parts);
         await bed.DeleteAsync("key");
         await using var storage = new DamagedStorage(bed.Storage, damaged, damaged);
         var collector = new GarbageCollector(bed.Metadata, storage, StorageOwnership.Untracked(bed.Metadata), DeletionSettings.Default, bed.Readers, NoCrashPoints.Instance, bed.Time, NullLogger<GarbageCollector>.Instance);
 
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).ShouldBe([damaged]);
         (await bed.GarbageAsync()).ShouldNotBeEmpty();
 
         storage.IsDamaged = false;
         bed.Time.Advance(TimeSpan.FromMinutes(2));
-        await GarbageBed.RunAsync(collector);
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await bed.BlobsAsync()).ShouldBeEmpty();
         (await bed.GarbageAsync()).ShouldBeEmpty();
     }

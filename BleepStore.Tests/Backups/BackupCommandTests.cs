@@ -18,7 +18,7 @@ namespace BleepStore.Tests.Backups;
 /// <summary><c>backup</c> and <c>restore</c> as users run them, on real servers and files.</summary>
 public sealed class BackupCommandTests : IDisposable
 {
-    private readonly BackupBed _bed = new();
+    private readonly BackupFixture _bed = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -32,37 +32,37 @@ public sealed class BackupCommandTests : IDisposable
         await using (var server = await _bed.Source.StartAsync(options => options.Set("encryption.default", "sse-s3")))
         {
             var client = server.Client;
-            await CheckBed.PutAsync(client, "in the metadata", length: 100);
-            await CheckBed.PutAsync(client, "empty", length: 0);
+            await IntegrityFixture.PutAsync(client, "in the metadata", length: 100);
+            await IntegrityFixture.PutAsync(client, "empty", length: 0);
             await client.PutBucketVersioningAsync(
-                new PutBucketVersioningRequest { BucketName = CheckBed.Bucket, VersioningConfig = new S3BucketVersioningConfig { Status = VersionStatus.Enabled } }, Token);
-            await CheckBed.PutAsync(client, "in a pack", length: 20_000);
-            await CheckBed.PutAsync(client, "in a pack", seed: 2, length: 30_000);
-            await CheckBed.PutAsync(client, "in a file");
-            await CheckBed.PutAsync(client, "in pieces", length: BackupPack.DataSize + 70_000);
-            await client.DeleteObjectAsync(CheckBed.Bucket, "in a file", Token);
-            await CheckBed.PutPartsAsync(client, "of parts", 3, 1, 3);
-            await CheckBed.PutPartsAsync(client, "still open", 2);
+                new PutBucketVersioningRequest { BucketName = IntegrityFixture.Bucket, VersioningConfig = new S3BucketVersioningConfig { Status = VersionStatus.Enabled } }, Token);
+            await IntegrityFixture.PutAsync(client, "in a pack", length: 20_000);
+            await IntegrityFixture.PutAsync(client, "in a pack", seed: 2, length: 30_000);
+            await IntegrityFixture.PutAsync(client, "in a file");
+            await IntegrityFixture.PutAsync(client, "in pieces", length: BackupPack.DataSize + 70_000);
+            await client.DeleteObjectAsync(IntegrityFixture.Bucket, "in a file", Token);
+            await IntegrityFixture.PutPartsAsync(client, "of parts", 3, 1, 3);
+            await IntegrityFixture.PutPartsAsync(client, "still open", 2);
             key = await MakeUserAsync(server);
             await _bed.BackUpAsync(server, "--with-root-key");
-            expected = await BackupBed.DescribeAsync(client);
+            expected = await BackupFixture.DescribeAsync(client);
         }
 
         await _bed.RestoreAsync();
         await using var restored = await _bed.Restored.StartAsync();
-        (await BackupBed.DescribeAsync(restored.Client)).ShouldBe(expected);
-        var uploads = (await restored.Client.ListMultipartUploadsAsync(CheckBed.Bucket, Token)).MultipartUploads;
+        (await BackupFixture.DescribeAsync(restored.Client)).ShouldBe(expected);
+        var uploads = (await restored.Client.ListMultipartUploadsAsync(IntegrityFixture.Bucket, Token)).MultipartUploads;
         var open = uploads.ShouldHaveSingleItem();
-        (await restored.Client.ListPartsAsync(CheckBed.Bucket, open.Key, open.UploadId, Token)).Parts.Count.ShouldBe(2);
+        (await restored.Client.ListPartsAsync(IntegrityFixture.Bucket, open.Key, open.UploadId, Token)).Parts.Count.ShouldBe(2);
         using var ann = restored.CreateClient(key["access_key"]!.GetValue<string>(), key["secret_key"]!.GetValue<string>());
-        (await ann.ListObjectsV2Async(new ListObjectsV2Request { BucketName = CheckBed.Bucket }, Token)).KeyCount.ShouldBe(5);
-        await CheckBed.PutAsync(restored.Client, "new after it");
+        (await ann.ListObjectsV2Async(new ListObjectsV2Request { BucketName = IntegrityFixture.Bucket }, Token)).KeyCount.ShouldBe(5);
+        await IntegrityFixture.PutAsync(restored.Client, "new after it");
     }
 
     [Fact]
     public async Task A_store_without_a_server_is_backed_up_by_the_command_itself_and_nothing_of_it_is_changed()
     {
-        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         var before = _bed.Source.Snapshot();
         await _bed.BackUpAsync(server: null);
         _bed.Source.Snapshot().ShouldBe(before);
@@ -90,13 +90,13 @@ public sealed class BackupCommandTests : IDisposable
 
         await _bed.RestoreAsync();
         await using var restored = await _bed.Restored.StartAsync();
-        var keys = (await restored.Client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = CheckBed.Bucket }, Token)).S3Objects
+        var keys = (await restored.Client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = IntegrityFixture.Bucket }, Token)).S3Objects
             .Select(item => int.Parse(item.Key, CultureInfo.InvariantCulture)).ToList();
         keys.Count.ShouldBeInRange(kept, kept + 1);
         keys.ShouldBe(Enumerable.Range(keys[0], keys.Count), "each object was written after the one before, and deleted after it");
         foreach (var key in keys)
         {
-            using var answer = await restored.Client.GetObjectAsync(CheckBed.Bucket, Name(key), Token);
+            using var answer = await restored.Client.GetObjectAsync(IntegrityFixture.Bucket, Name(key), Token);
             using var content = new MemoryStream();
             await answer.ResponseStream.CopyToAsync(content, Token);
             content.ToArray().ShouldBe(TestBucket.Bytes(LengthOf(key), key));
@@ -108,10 +108,10 @@ public sealed class BackupCommandTests : IDisposable
     {
         await _bed.Source.ServeAsync(async client =>
         {
-            await CheckBed.PutAsync(client, "damaged");
-            await CheckBed.PutAsync(client, "sound");
+            await IntegrityFixture.PutAsync(client, "damaged");
+            await IntegrityFixture.PutAsync(client, "sound");
         });
-        CheckBed.FlipBit(_bed.Source.BlobFiles()[0], 100);
+        IntegrityFixture.FlipBit(_bed.Source.BlobFiles()[0], 100);
         var (exitCode, output, _) = await _bed.Source.RunAsync("backup", _bed.Target);
         exitCode.ShouldBe(ExitCodes.DamageFound);
         output.ShouldContain("blob-damaged: photos/damaged");
@@ -119,13 +119,13 @@ public sealed class BackupCommandTests : IDisposable
         (exitCode, output, _) = await _bed.Restored.RunAsync("restore", _bed.Target);
         exitCode.ShouldBe(ExitCodes.DamageFound);
         output.ShouldContain("blob-missing: photos/damaged");
-        (await _bed.Restored.CheckAsync("fsck")).ShouldFind("blob-missing", "damaged", CheckBed.BlobOf(_bed.Source.BlobFiles()[0]));
+        (await _bed.Restored.CheckAsync("fsck")).ShouldFind("blob-missing", "damaged", IntegrityFixture.BlobOf(_bed.Source.BlobFiles()[0]));
     }
 
     [Fact]
     public async Task A_restore_needs_an_empty_place_and_the_root_key_and_says_so()
     {
-        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await _bed.BackUpAsync(server: null);
         var (exitCode, _, errors) = await _bed.Source.RunAsync("restore", _bed.Target);
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
@@ -148,12 +148,12 @@ public sealed class BackupCommandTests : IDisposable
     [Fact]
     public async Task A_restore_that_was_interrupted_is_begun_anew()
     {
-        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await _bed.BackUpAsync(server: null);
         _bed.BringRootKey();
         await _bed.RestoreAsync();
         // What a kill before the last step leaves.
-        File.Move(_bed.Restored.Database, _bed.Restored.Database + DiskRestorePlace.UnfinishedSuffix);
+        File.Move(_bed.Restored.Database, _bed.Restored.Database + LocalRestoreTarget.UnfinishedSuffix);
         (await Should.ThrowAsync<StartException>(() => _bed.Restored.StartAsync())).Message.ShouldContain("Run 'bleepstore restore'");
         await _bed.RestoreAsync();
     }
@@ -164,10 +164,10 @@ public sealed class BackupCommandTests : IDisposable
         List<string> expected = [];
         await _bed.Source.ServeAsync(async client =>
         {
-            await CheckBed.PutAsync(client, "large");
-            await CheckBed.PutAsync(client, "small", length: 100);
-            await CheckBed.PutPartsAsync(client, "parts", 2, 1, 2);
-            expected = await BackupBed.DescribeAsync(client);
+            await IntegrityFixture.PutAsync(client, "large");
+            await IntegrityFixture.PutAsync(client, "small", length: 100);
+            await IntegrityFixture.PutPartsAsync(client, "parts", 2, 1, 2);
+            expected = await BackupFixture.DescribeAsync(client);
         });
         await _bed.BackUpAsync(server: null);
         _bed.BringRootKey();
@@ -184,11 +184,11 @@ public sealed class BackupCommandTests : IDisposable
         (await RunAsync("fsck")).ShouldBe((ExitCodes.Success, ""));
         await using (var server = await StartAsync())
         {
-            (await BackupBed.DescribeAsync(server.Client)).ShouldBe(expected);
+            (await BackupFixture.DescribeAsync(server.Client)).ShouldBe(expected);
         }
 
         // What a kill before the last step leaves.
-        await using (var metadata = await MetadataPlace.OpenAsync(
+        await using (var metadata = await MetadataStoreFactory.OpenAsync(
             ConfigurationLoader.Load(file: null, settings, new Dictionary<string, SourcedValue>(StringComparer.Ordinal)).Metadata, new HostEnvironmentValues { Variables = settings }, isReadOnly: false, Token))
         {
             await metadata.ExecuteAsync(new StartBoot { Time = DateTimeOffset.UnixEpoch, Node = uint.MaxValue, RootHighestBoot = 0 }, Token);
@@ -203,7 +203,7 @@ public sealed class BackupCommandTests : IDisposable
         {
             await using var output = new StringWriter();
             await using var complaints = new StringWriter();
-            return (await CommandLineRun.RunAsync(command == "restore" ? [command, _bed.Target] : [command], settings, output, complaints), complaints.ToString());
+            return (await CommandLineApp.RunAsync(command == "restore" ? [command, _bed.Target] : [command], settings, output, complaints), complaints.ToString());
         }
 
         Task<TestServer> StartAsync() => TestServer.StartAsync(options =>
@@ -219,8 +219,8 @@ public sealed class BackupCommandTests : IDisposable
     public async Task A_second_backup_is_told_that_one_runs_and_whoever_stops_it_gets_an_end()
     {
         await using var server = await _bed.Source.StartAsync();
-        await CheckBed.PutAsync(server.Client, "a");
-        await CheckBed.PutAsync(server.Client, "b");
+        await IntegrityFixture.PutAsync(server.Client, "a");
+        await IntegrityFixture.PutAsync(server.Client, "b");
         var url = server.AdminEndpoint!.ToString();
         // So slow that it is stopped before its end.
         var first = _bed.Source.RunAsync("backup", _bed.Target, "--url", url, "--rate", "1000");
@@ -243,16 +243,16 @@ public sealed class BackupCommandTests : IDisposable
     {
         await using var server = await _bed.Source.StartAsync();
         string[] remote = ["--url", server.AdminEndpoint!.ToString()];
-        await CheckBed.PutAsync(server.Client, "lost");
-        await CheckBed.PutAsync(server.Client, "changed\u001b[2J", length: 100);
+        await IntegrityFixture.PutAsync(server.Client, "lost");
+        await IntegrityFixture.PutAsync(server.Client, "changed\u001b[2J", length: 100);
         await _bed.BackUpAsync(server);
         File.Delete(_bed.Source.BlobFiles().Single());
-        await CheckBed.PutAsync(server.Client, "changed\u001b[2J", length: 200);
+        await IntegrityFixture.PutAsync(server.Client, "changed\u001b[2J", length: 200);
 
         var (exitCode, output, _) = await _bed.Source.RunAsync("backup", [_bed.Target + "-second", .. remote]);
         exitCode.ShouldBe(ExitCodes.DamageFound);
         output.ShouldContain("blob-missing: photos/lost");
-        (exitCode, output, _) = await _bed.Source.RunAsync("restore", [_bed.Target, "--bucket", CheckBed.Bucket, .. remote]);
+        (exitCode, output, _) = await _bed.Source.RunAsync("restore", [_bed.Target, "--bucket", IntegrityFixture.Bucket, .. remote]);
         exitCode.ShouldBe(ExitCodes.Success, output);
         output.ShouldContain("Restored 1 versions");
         output.ShouldContain("conflict: changed");
@@ -263,7 +263,7 @@ public sealed class BackupCommandTests : IDisposable
     [Fact]
     public async Task A_corrupt_inline_body_makes_the_snapshot_incomplete()
     {
-        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "small", length: 100));
+        await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "small", length: 100));
         _bed.Source.ExecuteSql("UPDATE inline_bodies SET body = zeroblob(length(body))");
         (await _bed.Source.RunAsync("backup", _bed.Target)).ExitCode.ShouldBe(ExitCodes.DamageFound);
         (await _bed.Source.RunAsync("backup", "verify", _bed.Target)).Output.ShouldContain("photos/small");
@@ -272,10 +272,10 @@ public sealed class BackupCommandTests : IDisposable
     [Fact]
     public async Task An_interrupted_restore_does_not_authorize_deleting_the_original_storage()
     {
-        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await _bed.BackUpAsync(server: null, "--with-root-key");
         await _bed.RestoreAsync();
-        File.Move(_bed.Restored.Database, _bed.Restored.Database + DiskRestorePlace.UnfinishedSuffix);
+        File.Move(_bed.Restored.Database, _bed.Restored.Database + LocalRestoreTarget.UnfinishedSuffix);
         Directory.Delete(_bed.Restored.Objects, recursive: true);
         Directory.Move(_bed.Source.Objects, _bed.Restored.Objects);
         // Storage written by earlier releases has no owner file.
@@ -288,7 +288,7 @@ public sealed class BackupCommandTests : IDisposable
     [Fact]
     public async Task A_restore_does_not_adopt_a_leftover_WAL()
     {
-        await _bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await _bed.BackUpAsync(server: null);
         _bed.BringRootKey();
         await File.WriteAllTextAsync(_bed.Restored.Database + "-wal", "commits of another database", Token);
@@ -307,10 +307,10 @@ public sealed class BackupCommandTests : IDisposable
     {
         for (var key = 0; !end.IsCancellationRequested; key++)
         {
-            await CheckBed.PutAsync(client, Name(key), seed: key, length: LengthOf(key));
+            await IntegrityFixture.PutAsync(client, Name(key), seed: key, length: LengthOf(key));
             if (key >= kept)
             {
-                await client.DeleteObjectAsync(CheckBed.Bucket, Name(key - kept), Token);
+                await client.DeleteObjectAsync(IntegrityFixture.Bucket, Name(key - kept), Token);
                 written.TrySetResult();
             }
         }

@@ -144,9 +144,9 @@ public sealed class BackupSafetyTests : BackupTest
     {
         await BackUpTwoVersionsAsync();
         var size = Target.Files.Values.Sum(file => file.Length);
-        Target.CutAfter(0);
+        Target.FailAfter(0);
         var predicted = await PruneAsync(keep: 1, isDryRun: true);
-        Target.CutAfter(int.MaxValue);
+        Target.FailAfter(int.MaxValue);
         (await PruneAsync(keep: 1)).Removed.ShouldHaveSingleItem().ShouldBe(predicted.Removed.Single());
         predicted.FreedBytes.ShouldBe(size - Target.Files.Values.Sum(file => file.Length));
     }
@@ -160,9 +160,9 @@ public sealed class BackupSafetyTests : BackupTest
     {
         await PutAsync("survives compaction", 5_000);
         await BackUpTwoVersionsAsync();
-        Target.CutAfter(writes);
+        Target.FailAfter(writes);
         await Should.ThrowAsync<BackupTargetException>(() => PruneAsync(keep: 1));
-        Target.CutAfter(int.MaxValue);
+        Target.FailAfter(int.MaxValue);
         (await ReadAllAsync(mayRepair: false)).Findings().ShouldBeEmpty();
         await PruneAsync(keep: 1);
         await VerifyAsync(snapshots: 1);

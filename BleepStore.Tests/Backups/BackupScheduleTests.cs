@@ -15,11 +15,11 @@ public sealed class BackupScheduleTests
     [Fact]
     public async Task A_failing_schedule_is_reported_until_its_own_target_works()
     {
-        using var bed = new BackupBed();
+        using var bed = new BackupFixture();
         await File.WriteAllTextAsync(bed.Target, "not a folder", Token);
         await using var server = await bed.Source.StartAsync(options => options.Set("backup.target", bed.Target + "/").Set("backup.interval", "1d"));
-        await Patience.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().HasFailed);
-        await server.Services.GetRequiredService<BackupJobs>().Slot.Ended;
+        await TestTimeout.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().HasFailed);
+        await server.Services.GetRequiredService<BackupJobs>().Slot.Completion;
 
         (await bed.Source.RunAsync("backup", bed.Target + "-elsewhere", "--url", server.AdminEndpoint!.ToString())).ExitCode.ShouldBe(0);
         JsonNode.Parse(await GetAsync(server, "/health"))!["status"]!.ToString().ShouldBe("degraded");
@@ -34,7 +34,7 @@ public sealed class BackupScheduleTests
     [Fact]
     public async Task The_longest_durations_work_and_a_restart_recovers_the_backup_age()
     {
-        using var bed = new BackupBed();
+        using var bed = new BackupFixture();
         for (var start = 0; start < 2; start++)
         {
             await using var server = await bed.Source.StartAsync(options =>
@@ -45,8 +45,8 @@ public sealed class BackupScheduleTests
                     options.Set(key, "36500d");
                 }
             });
-            await Patience.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().LastSuccess is not null);
-            await CheckBed.PutAsync(server.Client, "a");
+            await TestTimeout.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().LastSuccess is not null);
+            await IntegrityFixture.PutAsync(server.Client, "a");
             await server.StopAsync(Token);
         }
 
@@ -56,16 +56,16 @@ public sealed class BackupScheduleTests
     [Fact]
     public async Task Stale_metadata_disables_the_schedule_and_pruning()
     {
-        using var bed = new BackupBed();
-        await bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        using var bed = new BackupFixture();
+        await bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         var stale = await File.ReadAllBytesAsync(bed.Source.Database, Token);
-        await bed.Source.ServeAsync(client => CheckBed.PutAsync(client, "b"));
+        await bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "b"));
         await File.WriteAllBytesAsync(bed.Source.Database, stale, Token);
 
         (await bed.Source.RunAsync("backup", bed.Target, "--keep", "1")).Output.ShouldContain("ownership");
         await using var server = await bed.Source.StartAsync(options => options.Set("backup.target", bed.Target).Set("backup.interval", "1d"));
-        await Patience.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().HasFailed);
-        await server.Services.GetRequiredService<BackupJobs>().Slot.Ended;
+        await TestTimeout.UntilAsync(() => server.Services.GetRequiredService<BackupStatus>().HasFailed);
+        await server.Services.GetRequiredService<BackupJobs>().Slot.Completion;
         Directory.Exists(bed.Target).ShouldBeFalse();
         await bed.BackUpAsync(server);
     }
@@ -90,7 +90,7 @@ public sealed class BackupScheduleTests
         var time = new ObservedTimeProvider();
         var wait = time.WaitAsync(new TaskCompletionSource().Task, TimeSpan.FromDays(60), Token);
         time.Advance(TimeSpan.FromDays(60) - TimeSpan.FromSeconds(1));
-        await Patience.UntilAsync(() => time.WaitingTimers == 1);
+        await TestTimeout.UntilAsync(() => time.WaitingTimers == 1);
         wait.IsCompleted.ShouldBeFalse();
         time.Advance(TimeSpan.FromSeconds(1));
         await Assert.ThrowsAsync<TimeoutException>(() => wait);

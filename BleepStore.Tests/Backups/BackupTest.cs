@@ -17,7 +17,7 @@ public abstract class BackupTest : IAsyncLifetime
 {
     private protected const string Bucket = "photos";
 
-    private protected CutTarget Target { get; } = new();
+    private protected InterruptedTarget Target { get; } = new();
 
     private protected TestServer Server { get; private set; } = null!;
 
@@ -63,7 +63,7 @@ public abstract class BackupTest : IAsyncLifetime
         BackupSettings? settings = null, TestServer? server = null, IBackupTarget? target = null, int findings = 0, string location = "", TimeProvider? time = null)
     {
         var services = (server ?? Server).Services;
-        var work = new BackupWork(
+        var work = new BackupRunner(
             services.GetRequiredService<IMetadataStore>(),
             services.GetRequiredService<IObjectStorage>(),
             services.GetRequiredService<ReaderRegistry>(),
@@ -84,7 +84,7 @@ public abstract class BackupTest : IAsyncLifetime
     private protected async Task VerifyAsync(int snapshots)
     {
         (await Repository.ListSnapshotsAsync(Token)).Length.ShouldBe(snapshots);
-        (await ReadAllAsync(mayRepair: false)).Findings().Where(finding => finding.IsDamage).ShouldBeEmpty();
+        (await ReadAllAsync(mayRepair: false)).Findings().Where(finding => finding.IsCorruption).ShouldBeEmpty();
     }
 
     private protected async Task<CheckRun> ReadAllAsync(bool mayRepair)

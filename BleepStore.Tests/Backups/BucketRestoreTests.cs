@@ -25,10 +25,10 @@ public sealed class BucketRestoreTests : BackupTest
         await PutAsync("a", seed: 2);
         await PutAsync("deleted");
         await Server.Client.DeleteObjectAsync(Bucket, "deleted", Token);
-        await CheckBed.PutPartsAsync(Server.Client, "parts", 2, 1, 2);
-        await CheckBed.PutPartsAsync(Server.Client, "unfinished", 1);
+        await IntegrityFixture.PutPartsAsync(Server.Client, "parts", 2, 1, 2);
+        await IntegrityFixture.PutPartsAsync(Server.Client, "unfinished", 1);
         await BackUpAsync();
-        var (expected, original) = (await BackupBed.DescribeAsync(Server.Client), await GetRecordAsync("a"));
+        var (expected, original) = (await BackupFixture.DescribeAsync(Server.Client), await GetRecordAsync("a"));
         foreach (var version in (await Server.Client.ListVersionsAsync(Bucket, Token)).Versions)
         {
             await Server.Client.DeleteObjectAsync(Bucket, version.Key, version.VersionId, Token);
@@ -40,7 +40,7 @@ public sealed class BucketRestoreTests : BackupTest
         (await Store.FindBucketAsync(Bucket, Token)).ShouldBeNull();
         (await RestoreAsync(Whole)).ShouldBe((6, 0, 0));
         (await RestoreAsync(Whole)).ShouldBe((0, 6, 0));
-        (await BackupBed.DescribeAsync(Server.Client)).ShouldBe(expected);
+        (await BackupFixture.DescribeAsync(Server.Client)).ShouldBe(expected);
         (await GetRecordAsync("a")).Segments[0].BlobId.ShouldNotBe(original.Segments[0].BlobId);
     }
 
@@ -108,14 +108,14 @@ public sealed class BucketRestoreTests : BackupTest
         await SetVersioningAsync(VersionStatus.Enabled);
         string[] versions = [await PutAsync("a", seed: 3), await PutAsync("a", seed: 2), await PutAsync("a")];
         await PutAsync("undeleted");
-        var expected = await BackupBed.DescribeAsync(Server.Client);
+        var expected = await BackupFixture.DescribeAsync(Server.Client);
         var marker = await Server.Client.DeleteObjectAsync(Bucket, "undeleted", Token);
         await BackUpAsync();
         await Server.Client.DeleteObjectAsync(Bucket, "undeleted", marker.VersionId, Token);
         await Server.Client.DeleteObjectAsync(Bucket, "a", versions[0], Token);
         await Server.Client.DeleteObjectAsync(Bucket, "a", versions[2], Token);
         (await RestoreAsync(Whole)).ShouldBe((2, 2, 1));
-        (await BackupBed.DescribeAsync(Server.Client)).ShouldBe(expected);
+        (await BackupFixture.DescribeAsync(Server.Client)).ShouldBe(expected);
     }
 
     [Fact]
@@ -124,12 +124,12 @@ public sealed class BucketRestoreTests : BackupTest
         await SetVersioningAsync(VersionStatus.Enabled);
         await Server.Client.PutObjectLockConfigurationAsync(new() { BucketName = Bucket, ObjectLockConfiguration = new() { ObjectLockEnabled = ObjectLockEnabled.Enabled } }, Token);
         await PutAsync("a", configure: put => (put.ObjectLockLegalHoldStatus, put.ChecksumAlgorithm) = (ObjectLockLegalHoldStatus.On, ChecksumAlgorithm.CRC32));
-        var (expected, held) = (await BackupBed.DescribeAsync(Server.Client), (await GetRecordAsync("a")).Lock);
+        var (expected, held) = (await BackupFixture.DescribeAsync(Server.Client), (await GetRecordAsync("a")).Lock);
         await BackUpAsync();
         await LoseBlobAsync("a");
 
         (await RestoreAsync(Whole)).ShouldBe((1, 0, 0));
-        (await BackupBed.DescribeAsync(Server.Client)).ShouldBe(expected);
+        (await BackupFixture.DescribeAsync(Server.Client)).ShouldBe(expected);
         (await GetRecordAsync("a")).Lock.ShouldBe(held);
         await RestoreAsync(Whole with { ToBucket = "copy" });
         (await GetRecordAsync("a", "copy")).Lock.ShouldBe(held);
@@ -166,13 +166,13 @@ public sealed class BucketRestoreTests : BackupTest
         (await RestoreAsync(Whole with { ToBucket = Bucket }, other, findings: 2)).ShouldBe((1, 0, 0));
         await BackUpAsync(new BackupSettings(WithRootKey: true));
         (await RestoreAsync(Whole with { ToBucket = Bucket }, other)).ShouldBe((2, 1, 0));
-        (await BackupBed.DescribeAsync(other.Client)).ShouldBe(await BackupBed.DescribeAsync(Server.Client));
+        (await BackupFixture.DescribeAsync(other.Client)).ShouldBe(await BackupFixture.DescribeAsync(Server.Client));
     }
 
     [Fact]
     public async Task Corrupt_backup_data_replaces_nothing()
     {
-        await CheckBed.PutPartsAsync(Server.Client, "a", 1, 1);
+        await IntegrityFixture.PutPartsAsync(Server.Client, "a", 1, 1);
         await BackUpAsync();
         await PutAsync("a", seed: 2);
         Target.Files[FilesIn("packs").Single()][100] ^= 1;
@@ -216,7 +216,7 @@ public sealed class BucketRestoreTests : BackupTest
 
         var checks = services.GetRequiredService<IntegrityChecks>();
         var fsck = checks.TryStartFsck()!;
-        await checks.Fsck.Ended;
+        await checks.Fsck.Completion;
         fsck.State.ShouldBe(CheckState.Done);
         fsck.Findings().ShouldBeEmpty();
         var result = report.ToResult();

@@ -113,9 +113,9 @@ public sealed class BodyRejectionTests
         ["no checksum where the upload wants one"] = ("InvalidRequest",
             "Checksum Type mismatch occurred, expected checksum Type: sha256, actual checksum Type: null",
             () => SentBody.Plain(Data)
-                .Requiring(new BodyRequirements(99) { Algorithm = ChecksumAlgorithm.Sha256, AlgorithmMustBeSent = true })),
+                .Requiring(new BodyRequirements(99) { Algorithm = ChecksumAlgorithm.Sha256, RequiresAlgorithm = true })),
         ["no integrity header"] = ("InvalidRequest", "Missing required header for this request: Content-MD5 OR x-amz-checksum-*",
-            () => SentBody.Plain(Data).Requiring(BodyRequirements.Document(99) with { IntegrityMustBeSent = true })),
+            () => SentBody.Plain(Data).Requiring(BodyRequirements.Document(99) with { RequiresChecksum = true })),
     };
 
     public static TheoryData<string> Names => [.. Cases.Keys];

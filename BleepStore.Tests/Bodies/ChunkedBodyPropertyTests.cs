@@ -33,8 +33,8 @@ public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)
         var sent = Valid(form);
         for (var bufferBytes = 1; bufferBytes < 70; bufferBytes++)
         {
-            (await sent.ReadAsync(bufferBytes, new PiecemealStream(sent.Wire, () => 1))).ShouldBe(Data);
-            (await sent.ReadAsync(bufferBytes, new PiecemealStream(sent.Wire, () => random.Next(1, 90)))).ShouldBe(Data);
+            (await sent.ReadAsync(bufferBytes, new FragmentedStream(sent.Wire, () => 1))).ShouldBe(Data);
+            (await sent.ReadAsync(bufferBytes, new FragmentedStream(sent.Wire, () => random.Next(1, 90)))).ShouldBe(Data);
         }
     }
 
@@ -48,7 +48,7 @@ public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)
             var data = new byte[random.Next(0, 300_000)];
             random.NextBytes(data);
             var sent = SentBody.Signed(data, SeedSignature, chunkBytes: random.Next(1_000, 100_000));
-            (await sent.ReadAsync(random.Next(1, 100_000), new PiecemealStream(sent.Wire, () => random.Next(1, 70_000)))).ShouldBe(data);
+            (await sent.ReadAsync(random.Next(1, 100_000), new FragmentedStream(sent.Wire, () => random.Next(1, 70_000)))).ShouldBe(data);
         }
     }
 
@@ -98,7 +98,7 @@ public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)
         (await sent.Sending([.. sent.Wire, .. sent.Wire]).RefusalAsync()).ShouldNotBeNull().Code.ShouldBe("IncompleteBody");
 
         // Also when they come in a packet of their own, after the end was already seen.
-        var late = new PiecemealStream([.. sent.Wire, (byte)'x'], () => 1);
+        var late = new FragmentedStream([.. sent.Wire, (byte)'x'], () => 1);
         (await Should.ThrowAsync<S3Exception>(async () => await sent.ReadAsync(source: late))).Error.Code.ShouldBe("IncompleteBody");
     }
 

@@ -76,7 +76,7 @@ public sealed class KestrelBodyTests : IAsyncLifetime
         using (var client = Connect())
         {
             await SendAsync(client, "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n12345");
-            await _started.Task.WaitAsync(Patience.Limit, Cancellation);
+            await _started.Task.WaitAsync(TestTimeout.Limit, Cancellation);
             client.LingerState = new LingerOption(enable: true, seconds: 0);
         }
 
@@ -141,7 +141,7 @@ public sealed class KestrelBodyTests : IAsyncLifetime
         await context.Response.WriteAsync(outcome, CancellationToken.None);
     }
 
-    private async Task<string> OutcomeAsync() => await _outcomes.Reader.ReadAsync(Cancellation).AsTask().WaitAsync(Patience.Limit, Cancellation);
+    private async Task<string> OutcomeAsync() => await _outcomes.Reader.ReadAsync(Cancellation).AsTask().WaitAsync(TestTimeout.Limit, Cancellation);
 
     private Socket Connect()
     {

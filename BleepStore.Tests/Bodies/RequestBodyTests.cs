@@ -96,7 +96,7 @@ public sealed class RequestBodyTests
     [Fact]
     public async Task Nothing_is_read_before_the_first_read()
     {
-        var source = new PiecemealStream(Data, () => 4);
+        var source = new FragmentedStream(Data, () => 4);
         using var body = SentBody.Plain(Data).Open(source);
         source.Reads.ShouldBe(0);
         (await body.Content.ReadAsync(Memory<byte>.Empty, TestContext.Current.CancellationToken)).ShouldBe(0);
@@ -118,7 +118,7 @@ public sealed class RequestBodyTests
         };
         foreach (var sent in (SentBody[])[SentBody.Plain(Data), SentBody.Signed(Data, new string('5', 64), 4)])
         {
-            using var body = sent.Open(new PiecemealStream(sent.Wire, () => throw failure));
+            using var body = sent.Open(new FragmentedStream(sent.Wire, () => throw failure));
             var error = await Should.ThrowAsync<S3Exception>(async () => await body.ReadAllAsync(TestContext.Current.CancellationToken));
             error.Error.Code.ShouldBe(code);
             error.InnerException.ShouldBe(failure);
@@ -131,7 +131,7 @@ public sealed class RequestBodyTests
     public async Task A_line_without_end_is_given_up_early(string before, string code)
     {
         var sent = SentBody.Unsigned(Data, "");
-        var endless = new PiecemealStream([.. Encoding.ASCII.GetBytes(before), .. Enumerable.Repeat((byte)'0', 1 << 20)], () => 4096);
+        var endless = new FragmentedStream([.. Encoding.ASCII.GetBytes(before), .. Enumerable.Repeat((byte)'0', 1 << 20)], () => 4096);
         (await Should.ThrowAsync<S3Exception>(async () => await sent.ReadAsync(source: endless))).Error.Code.ShouldBe(code);
         endless.Position.ShouldBeLessThan(40 * 1024);
     }
@@ -139,7 +139,7 @@ public sealed class RequestBodyTests
     [Fact]
     public async Task A_cancelled_read_is_cancelled_and_leaves_no_body_that_could_end_well()
     {
-        using var body = SentBody.Plain(Data).Open(new PiecemealStream(Data, () => 4));
+        using var body = SentBody.Plain(Data).Open(new FragmentedStream(Data, () => 4));
         using var cancellation = new CancellationTokenSource();
         await cancellation.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(async () => await body.ReadAllAsync(cancellation.Token));

@@ -199,7 +199,7 @@ internal sealed class SentBody
 }
 
 /// <summary>Gives its bytes in pieces of chosen sizes, asynchronously, as a network does.</summary>
-internal sealed class PiecemealStream(byte[] bytes, Func<int> nextSize) : ForwardStream
+internal sealed class FragmentedStream(byte[] bytes, Func<int> nextSize) : ReadOnlyStream
 {
     private int _at;
 

@@ -11,11 +11,11 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
 {
     private const int Seed = 20261126;
 
-    private static readonly Dictionary<string, Func<TimeProvider, int, Md5Batches>> Widths = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, Func<TimeProvider, int, Md5Batcher>> Widths = new(StringComparer.Ordinal)
     {
-        ["one lane"] = Md5Batches.Of<OneLane>,
-        ["eight lanes"] = Md5Batches.Of<EightLanes>,
-        ["sixteen lanes"] = Md5Batches.Of<SixteenLanes>,
+        ["one lane"] = Md5Batcher.Create<OneLane>,
+        ["eight lanes"] = Md5Batcher.Create<EightLanes>,
+        ["sixteen lanes"] = Md5Batcher.Create<SixteenLanes>,
     };
 
     /// <summary>What this processor has.</summary>
@@ -65,7 +65,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
                 await Task.WhenAll(Enumerable.Range(0, bodies).Select(body => HashAsync(batches, new Random(Seed + body))));
             }
 
-            batches.IsWorthWaiting().ShouldBeFalse("every body has ended");
+            batches.ShouldBatch().ShouldBeFalse("every body has ended");
         }
     }
 
@@ -102,18 +102,18 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
         var digest = Open(batches, 8)[0];
         var lonely = digest.AppendAsync(data).AsTask();
         lonely.IsCompleted.ShouldBeFalse();
-        time.Advance(Md5Batches.LongestWait);
+        time.Advance(Md5Batcher.MaxBatchDelay);
         await lonely;
-        for (var piece = 0; piece < Md5Batches.AloneAfterLonelyWait; piece++)
+        for (var piece = 0; piece < Md5Batcher.BypassCountAfterTimeout; piece++)
         {
             digest.AppendAsync(data).AsTask().IsCompletedSuccessfully.ShouldBeTrue($"piece {piece}");
         }
 
         var next = digest.AppendAsync(data).AsTask();
         next.IsCompleted.ShouldBeFalse();
-        time.Advance(Md5Batches.LongestWait);
+        time.Advance(Md5Batcher.MaxBatchDelay);
         await next;
-        digest.Finish().ShouldBe(MD5.HashData([.. Enumerable.Repeat(data, Md5Batches.AloneAfterLonelyWait + 2).SelectMany(piece => piece)]));
+        digest.Finish().ShouldBe(MD5.HashData([.. Enumerable.Repeat(data, Md5Batcher.BypassCountAfterTimeout + 2).SelectMany(piece => piece)]));
     }
 
     [Theory]
@@ -134,15 +134,15 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
         var batches = Widths[width](new ObservedTimeProvider(), 1);
         var data = RandomBytes(new Random(Seed), 100_000);
         var digests = Open(batches, 2);
-        batches.IsWorthWaiting().ShouldBeTrue();
+        batches.ShouldBatch().ShouldBeTrue();
         digests[0].Dispose();
-        batches.IsWorthWaiting().ShouldBeFalse();
+        batches.ShouldBatch().ShouldBeFalse();
         await digests[1].AppendAsync(data);
         digests[1].Finish().ShouldBe(MD5.HashData(data));
     }
 
     // Each has begun, as a body has that is in the midst of its bytes.
-    private static Md5Digest[] Open(Md5Batches batches, int count)
+    private static Md5Digest[] Open(Md5Batcher batches, int count)
     {
         var digests = Enumerable.Range(0, count).Select(_ => new Md5Digest(batches)).ToArray();
         Array.ForEach(digests, digest => digest.Begin());
@@ -150,7 +150,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
     }
 
     // The buffer is filled anew for each piece, as an upload's is.
-    private static async Task HashAsync(Md5Batches batches, Random random)
+    private static async Task HashAsync(Md5Batcher batches, Random random)
     {
         using var digest = new Md5Digest(batches);
         using var expected = IncrementalHash.CreateHash(HashAlgorithmName.MD5);

@@ -14,7 +14,7 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Without a majority nothing is read that could be past, unless a request says that this will do.</summary>
-    private static async Task ShouldReadItsOwnCopyAloneAsync(ThreeMachines cluster)
+    private static async Task ShouldReadItsOwnCopyAloneAsync(ThreeNodeCluster cluster)
     {
         using var client = new CrashClient { Endpoint = cluster.Servers[0].S3Url };
         (await client.PutAsync("own", [42], Token)).Expect(HttpStatusCode.OK);
@@ -28,10 +28,10 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
     [Fact]
     public async Task Killed_and_emptied_machines_lose_nothing_that_was_acknowledged()
     {
-        await using var cluster = await ThreeMachines.StartAsync(Token);
+        await using var cluster = await ThreeNodeCluster.StartAsync(Token);
         var clients = cluster.Servers.Select(server => new CrashClient { Endpoint = server.S3Url }).ToArray();
         await clients[0].CreateBucketAsync(Token);
-        var crowd = new CrashCrowd(clients, seed: 20261225);
+        var crowd = new CrashWorkload(clients, seed: 20261225);
         for (var round = 0; round < Rounds; round++)
         {
             var victim = round % 3;

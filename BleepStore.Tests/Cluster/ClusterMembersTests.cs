@@ -16,7 +16,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
     private const int Machines = 3;
 
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("bleepstore-members-");
-    private readonly int[] _ports = ThreeMachines.FindFreePorts();
+    private readonly int[] _ports = ThreeNodeCluster.FindFreePorts();
     private readonly List<ServerProcess> _servers = [];
     private EtcdServer? _etcd;
 
@@ -38,13 +38,13 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
     [InlineData(false)]
     public async Task A_store_of_one_machine_becomes_that_of_three_loses_its_first_and_nothing_else(bool hasOwnEtcd)
     {
-        ThreeMachines.RequireEtcd();
+        ThreeNodeCluster.RequireEtcd();
         _etcd = hasOwnEtcd ? null : await EtcdServer.StartForClusterAsync();
         var first = await ServerProcess.StartAsync(new ServerProcessOptions { DataDirectory = FolderOf(0) }, Token);
         _servers.Add(first);
         var clients = Enumerable.Range(0, Machines).Select(_ => new CrashClient { Endpoint = first.S3Url }).ToArray();
         await clients[0].CreateBucketAsync(Token);
-        var crowd = new CrashCrowd(clients, seed: 20261224, pause: TimeSpan.FromMilliseconds(200));
+        var crowd = new CrashWorkload(clients, seed: 20261224, pause: TimeSpan.FromMilliseconds(200));
         await WriteAsync(crowd, 60);
         await first.StopAsync(Token);
 
@@ -67,11 +67,11 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         (await RunAsync("status")).ShouldContain("\"zone\": \"rack-2\"");
 
         // The second asks for it, since no machine takes itself out.
-        await Patience.UntilAsync(async () => await CountVotersAsync() == Machines);
+        await TestTimeout.UntilAsync(async () => await CountVotersAsync() == Machines);
         crowd.Start(Token);
         SetEndpoints(clients, _servers[1].S3Url, _servers[2].S3Url, _servers[1].S3Url);
         (await RunAsync("remove", "n0")).ShouldContain("removed");
-        (await first.WaitForExitAsync(Patience.Limit, Token)).ShouldNotBe(0);
+        (await first.WaitForExitAsync(TestTimeout.Limit, Token)).ShouldNotBe(0);
         first.Log.Tail(3).ShouldContain("removed from the cluster");
         await crowd.WaitForAsync(20);
         await crowd.EndAsync();
@@ -82,7 +82,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
     [Fact]
     public async Task A_machine_that_is_added_counts_for_a_majority_also_where_a_provider_has_the_bytes()
     {
-        ThreeMachines.RequireEtcd();
+        ThreeNodeCluster.RequireEtcd();
         await upstream.Server.Client.PutBucketAsync("blobs", Token);
         _servers.Add(await ServerProcess.StartAsync(AtProvider(0, [0]), Token));
         await RunAsync("add", AddressOf(1));
@@ -90,7 +90,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         try
         {
             await added.WaitUntilReadyAsync(Token);
-            await Patience.UntilAsync(async () => await CountVotersAsync() == 2);
+            await TestTimeout.UntilAsync(async () => await CountVotersAsync() == 2);
         }
         finally
         {
@@ -109,7 +109,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         return new ServerProcessOptions { DataDirectory = FolderOf(machine), Environment = settings };
     }
 
-    private static async Task WriteAsync(CrashCrowd crowd, int changes)
+    private static async Task WriteAsync(CrashWorkload crowd, int changes)
     {
         crowd.Start(Token);
         await crowd.WaitForAsync(changes);
@@ -143,7 +143,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
     {
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
-        var exitCode = await CommandLineRun.RunAsync(["cluster", verb, .. arguments, "--url", _servers[^1].AdminUrl!.ToString()], new Dictionary<string, string>(), output, errors);
+        var exitCode = await CommandLineApp.RunAsync(["cluster", verb, .. arguments, "--url", _servers[^1].AdminUrl!.ToString()], new Dictionary<string, string>(), output, errors);
         exitCode.ShouldBe(ExitCodes.Success, errors.ToString());
         return output.ToString();
     }

@@ -13,10 +13,10 @@ public sealed class ClusterRecoveryTests
     [InlineData(true)]
     public async Task What_one_machine_has_is_enough_to_go_on(bool isLogLost)
     {
-        await using var cluster = await ThreeMachines.StartAsync(Token);
+        await using var cluster = await ThreeNodeCluster.StartAsync(Token);
         var clients = cluster.Servers.Select(server => new CrashClient { Endpoint = server.S3Url }).ToArray();
         await clients[0].CreateBucketAsync(Token);
-        var crowd = new CrashCrowd(clients, seed: 20261226);
+        var crowd = new CrashWorkload(clients, seed: 20261226);
         crowd.Start(Token);
         await crowd.WaitForAsync(60);
         await crowd.EndAsync();
@@ -50,11 +50,11 @@ public sealed class ClusterRecoveryTests
         await crowd.VerifyAsync(Token);
     }
 
-    private static async Task<(int ExitCode, string Errors)> RunAsync(ThreeMachines cluster, string verb, params string[] arguments)
+    private static async Task<(int ExitCode, string Errors)> RunAsync(ThreeNodeCluster cluster, string verb, params string[] arguments)
     {
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
         var environment = cluster.SettingsOf(0).Where(setting => setting.Value is not null).ToDictionary(setting => setting.Key, setting => setting.Value!);
-        return (await CommandLineRun.RunAsync(["cluster", verb, .. arguments], environment, output, errors), errors.ToString());
+        return (await CommandLineApp.RunAsync(["cluster", verb, .. arguments], environment, output, errors), errors.ToString());
     }
 }

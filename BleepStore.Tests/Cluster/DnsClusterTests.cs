@@ -11,7 +11,7 @@ public sealed class DnsClusterTests : IAsyncLifetime
     private const int Machines = 3;
 
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("bleepstore-dns-");
-    private readonly int _port = ThreeMachines.FindFreePorts()[0];
+    private readonly int _port = ThreeNodeCluster.FindFreePorts()[0];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -26,7 +26,7 @@ public sealed class DnsClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_name_is_all_that_machines_need()
     {
-        ThreeMachines.RequireEtcd();
+        ThreeNodeCluster.RequireEtcd();
         var hosts = Path.Combine(_data.FullName, "hosts");
         await File.WriteAllLinesAsync(hosts, Enumerable.Range(0, Machines).Select(machine => $"{AddressOf(machine)} machines.test"), Token);
         var servers = await Task.WhenAll(Enumerable.Range(0, Machines).Select(machine => ServerProcess.StartAsync(OptionsOf(machine, hosts), Token)));

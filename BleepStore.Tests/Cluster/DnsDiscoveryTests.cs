@@ -85,7 +85,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
             _said.Add(line);
     }
 
-    private Task WaitUntilItSaysAsync(string text) => Patience.UntilAsync(() =>
+    private Task WaitUntilItSaysAsync(string text) => TestTimeout.UntilAsync(() =>
     {
         lock (_said)
             return _said.Exists(line => line.Contains(text, StringComparison.Ordinal));

@@ -21,7 +21,7 @@ public sealed class PeerClientTests : IAsyncDisposable
     {
         const int length = 30 << 20;
         var patience = TimeSpan.FromSeconds(1);
-        await using var machines = new StorageMachines(1);
+        await using var machines = new StorageNodes(1);
         await machines.StartAllAsync();
         using var client = new PeerClient(machines.Peers[0], machines.Certificates, TimeProvider.System, patience);
 
@@ -48,7 +48,7 @@ public sealed class PeerClientTests : IAsyncDisposable
     public async Task Of_two_copies_that_come_at_once_one_is_written_be_it_that_the_first_breaks_off(bool breaksOff)
     {
         const int length = 300_000;
-        var arriving = new ArrivingBlobs(_store.Storage);
+        var arriving = new BlobReceiver(_store.Storage);
         var id = _store.Address().Id;
         var (isUnderway, mayGoOn) = (new TaskCompletionSource(), new TaskCompletionSource());
         var first = arriving.WriteAsync(id, new TestSource(length) { BeforeRead = WaitAsync }, length, Token);

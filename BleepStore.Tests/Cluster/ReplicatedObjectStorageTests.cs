@@ -9,7 +9,7 @@ public sealed class ReplicatedObjectStorageTests : ObjectStorageContract
 {
     private const int ManyFrames = (17 * 64 * 1024) + 12_345;
 
-    private readonly StorageMachines _machines = new(3);
+    private readonly StorageNodes _machines = new(3);
 
     public override async ValueTask DisposeAsync()
     {
@@ -57,7 +57,7 @@ public sealed class ReplicatedObjectStorageTests : ObjectStorageContract
     [Fact]
     public async Task Who_writes_or_reads_waits_a_little_for_others_that_start_again()
     {
-        await using var machines = new StorageMachines(3);
+        await using var machines = new StorageNodes(3);
         var first = await machines.StartAsync(0);
         var write = first.WriteAsync(Address(), new TestSource(ManyFrames), ManyFrames, Token).AsTask();
         (await Task.WhenAny(write, Task.Delay(500, Token))).ShouldNotBe(write);
@@ -102,5 +102,5 @@ public sealed class ReplicatedObjectStorageTests : ObjectStorageContract
 
     /// <summary>Waits until every machine has a copy.</summary>
     private Task CopiesAsync(StoredBlob blob)
-        => Patience.UntilAsync(() => _machines.Stores.TrueForAll(store => File.Exists(store.FileOf(blob))));
+        => TestTimeout.UntilAsync(() => _machines.Stores.TrueForAll(store => File.Exists(store.FileOf(blob))));
 }

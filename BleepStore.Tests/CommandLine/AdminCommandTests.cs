@@ -75,7 +75,7 @@ public sealed class AdminCommandTests
     {
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
-        var exitCode = await CommandLineRun.RunAsync(arguments, environment, output, errors);
+        var exitCode = await CommandLineApp.RunAsync(arguments, environment, output, errors);
         return (exitCode, output.ToString(), errors.ToString());
     }
 }

@@ -24,7 +24,7 @@ public sealed class BucketCommandTests
         {
             await using var output = new StringWriter();
             await using var errors = new StringWriter();
-            var exitCode = await CommandLineRun.RunAsync(["bucket", .. arguments, "--url", server.Endpoint.ToString()], new Dictionary<string, string>(), output, errors);
+            var exitCode = await CommandLineApp.RunAsync(["bucket", .. arguments, "--url", server.Endpoint.ToString()], new Dictionary<string, string>(), output, errors);
             return (exitCode, string.Concat(output.ToString().Where(character => !char.IsWhiteSpace(character))), errors.ToString().Trim());
         }
     }

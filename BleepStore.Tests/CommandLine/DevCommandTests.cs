@@ -14,7 +14,7 @@ public sealed class DevCommandTests
             TestRequirement.Missing("There is no /usr/bin/etcd: install the package etcd-server.");
         using var directory = new TemporaryDirectory();
         var port = TestPorts.Allocate(10);
-        await using var cluster = new BrokerProcess(new ToolCommand(
+        await using var cluster = new DaemonProcess(new ToolCommand(
             RepositoryPaths.ServerExecutable, "dev", "--nodes", "1", "--data", directory.Path, "--port", port.ToString(CultureInfo.InvariantCulture)));
         await cluster.WaitForPortAsync(port, TestContext.Current.CancellationToken);
         if (!OperatingSystem.IsWindows())

@@ -49,7 +49,7 @@ public sealed class HealthCommandTests
     {
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
-        var exitCode = await CommandLineRun.RunAsync(arguments, environment, output, errors);
+        var exitCode = await CommandLineApp.RunAsync(arguments, environment, output, errors);
         return (exitCode, errors.ToString());
     }
 }

@@ -15,7 +15,7 @@ public sealed class InlineBodyTests
     public void What_was_sealed_opens(int length)
     {
         var row = Sealed(length, out var plain);
-        InlineBody.Open(Id, row, length).ToArray().ShouldBe(plain);
+        InlineBody.Verify(Id, row, length).ToArray().ShouldBe(plain);
     }
 
     [Fact]
@@ -25,11 +25,11 @@ public sealed class InlineBodyTests
         for (var bit = 0; bit < row.Length * 8; bit++)
         {
             row[bit / 8] ^= (byte)(1 << (bit % 8));
-            Should.Throw<BlobCorruptException>(() => InlineBody.Open(Id, row, 33)).Blob.ShouldBe(Id);
+            Should.Throw<BlobCorruptException>(() => InlineBody.Verify(Id, row, 33)).Blob.ShouldBe(Id);
             row[bit / 8] ^= (byte)(1 << (bit % 8));
         }
 
-        InlineBody.Open(Id, row, 33).Length.ShouldBe(33);
+        InlineBody.Verify(Id, row, 33).Length.ShouldBe(33);
     }
 
     [Theory]
@@ -41,14 +41,14 @@ public sealed class InlineBodyTests
     {
         var row = Sealed(33, out _);
         Array.Resize(ref row, rowLength);
-        Should.Throw<BlobCorruptException>(() => InlineBody.Open(Id, row, 33));
+        Should.Throw<BlobCorruptException>(() => InlineBody.Verify(Id, row, 33));
     }
 
     [Fact]
     public void The_row_of_another_blob_is_damage()
     {
         var row = Sealed(33, out _);
-        Should.Throw<BlobCorruptException>(() => InlineBody.Open(new BlobId(0, 7, 43), row, 33));
+        Should.Throw<BlobCorruptException>(() => InlineBody.Verify(new BlobId(0, 7, 43), row, 33));
     }
 
     [Theory]
@@ -58,15 +58,15 @@ public sealed class InlineBodyTests
     [InlineData(4096, 1020, 1000)]
     [InlineData(0, 65536, 0)]
     public void The_threshold_gives_way_to_what_the_engine_carries(long wanted, int engineBytes, int expected)
-        => InlineLimit.Of(wanted, engineBytes).Bytes.ShouldBe(expected);
+        => InlineLimit.Create(wanted, engineBytes).Bytes.ShouldBe(expected);
 
     private static byte[] Sealed(int length, out byte[] plain)
     {
         plain = new byte[length];
         new Random(length).NextBytes(plain);
-        var row = new byte[length + InlineBody.SealBytes];
+        var row = new byte[length + InlineBody.ChecksumBytes];
         plain.CopyTo(row, 0);
-        InlineBody.Seal(Id, row);
+        InlineBody.WriteChecksum(Id, row);
         return row;
     }
 }

@@ -19,7 +19,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
     public const string Bucket = "crash";
     private readonly HttpClient _http = new(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), MaxConnectionsPerServer = connections })
     {
-        Timeout = Patience.Limit,
+        Timeout = TestTimeout.Limit,
     };
 
     private readonly TestSigner _signer = new(ServerProcess.AccessKey, ServerProcess.SecretKey);
@@ -32,17 +32,17 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
     public async Task CreateBucketAsync(CancellationToken cancellationToken)
         => (await SendAsync("PUT", $"/{Name}", [], cancellationToken)).Status.ShouldBe(HttpStatusCode.OK);
 
-    public Task<CrashAnswer> PutAsync(string key, byte[] body, CancellationToken cancellationToken)
+    public Task<CrashResponse> PutAsync(string key, byte[] body, CancellationToken cancellationToken)
         => SendAsync("PUT", $"/{Name}/{key}", body, cancellationToken);
 
-    public Task<CrashAnswer> DeleteAsync(string key, CancellationToken cancellationToken)
+    public Task<CrashResponse> DeleteAsync(string key, CancellationToken cancellationToken)
         => SendAsync("DELETE", $"/{Name}/{key}", [], cancellationToken);
 
-    public Task<CrashAnswer> CopyAsync(string key, string source, CancellationToken cancellationToken)
+    public Task<CrashResponse> CopyAsync(string key, string source, CancellationToken cancellationToken)
         => SendAsync("PUT", $"/{Name}/{key}", [], cancellationToken, ("x-amz-copy-source", $"/{Name}/{source}"));
 
     /// <summary>DeleteObjects, quiet.</summary>
-    public Task<CrashAnswer> DeleteManyAsync(IEnumerable<string> keys, CancellationToken cancellationToken)
+    public Task<CrashResponse> DeleteManyAsync(IEnumerable<string> keys, CancellationToken cancellationToken)
     {
         var body = $"<Delete><Quiet>true</Quiet>{string.Concat(keys.Select(key => $"<Object><Key>{key}</Key></Object>"))}</Delete>";
         return SendAsync("POST", $"/{Name}?delete", Encoding.UTF8.GetBytes(body), cancellationToken);
@@ -60,7 +60,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
         => (await SendAsync("PUT", $"/{Name}/{key}?partNumber={number.ToString(CultureInfo.InvariantCulture)}&uploadId={uploadId}", body, cancellationToken))
             .Expect(HttpStatusCode.OK).ETag;
 
-    public Task<CrashAnswer> CompleteUploadAsync(string key, string uploadId, IEnumerable<(int Number, string ETag)> parts, CancellationToken cancellationToken)
+    public Task<CrashResponse> CompleteUploadAsync(string key, string uploadId, IEnumerable<(int Number, string ETag)> parts, CancellationToken cancellationToken)
     {
         var list = string.Concat(parts.Select(
             part => string.Create(CultureInfo.InvariantCulture, $"<Part><PartNumber>{part.Number}</PartNumber><ETag>{part.ETag}</ETag></Part>")));
@@ -68,7 +68,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
         return SendAsync("POST", $"/{Name}/{key}?uploadId={uploadId}", body, cancellationToken);
     }
 
-    public Task<CrashAnswer> AbortUploadAsync(string key, string uploadId, CancellationToken cancellationToken)
+    public Task<CrashResponse> AbortUploadAsync(string key, string uploadId, CancellationToken cancellationToken)
         => SendAsync("DELETE", $"/{Name}/{key}?uploadId={uploadId}", [], cancellationToken);
 
     /// <summary>The object's bytes; null when it is absent.</summary>
@@ -79,7 +79,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
     }
 
     /// <summary>Uploads in parts; only the answer to Complete is the outcome.</summary>
-    public async Task<CrashAnswer> PutInPartsAsync(string key, IReadOnlyList<byte[]> parts, CancellationToken cancellationToken)
+    public async Task<CrashResponse> PutInPartsAsync(string key, IReadOnlyList<byte[]> parts, CancellationToken cancellationToken)
     {
         var uploadId = await CreateUploadAsync(key, cancellationToken);
         var list = new List<(int, string)>();
@@ -139,7 +139,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
     private static partial Regex Keys();
 
     /// <summary>A presigned request as it stands, and its whole answer.</summary>
-    public async Task<CrashAnswer> SendAsync(
+    public async Task<CrashResponse> SendAsync(
         string method, string target, byte[] body, CancellationToken cancellationToken, params (string Name, string Value)[] headers)
     {
         // The server may move to another port in the meantime.
@@ -168,7 +168,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
             using var response = await _http.SendAsync(request, cancellationToken);
             var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             var versionId = response.Headers.TryGetValues("x-amz-version-id", out var ids) ? ids.First() : null;
-            return new CrashAnswer(response.StatusCode, response.Headers.ETag?.Tag ?? "", bytes)
+            return new CrashResponse(response.StatusCode, response.Headers.ETag?.Tag ?? "", bytes)
             {
                 VersionId = versionId,
                 Headers = response.Headers.Concat(response.Content.Headers)
@@ -184,7 +184,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
 }
 
 /// <summary>A whole answer.</summary>
-internal sealed record CrashAnswer(HttpStatusCode Status, string ETag, byte[] Body)
+internal sealed record CrashResponse(HttpStatusCode Status, string ETag, byte[] Body)
 {
     /// <summary>All headers.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = new Dictionary<string, string>();
@@ -193,12 +193,12 @@ internal sealed record CrashAnswer(HttpStatusCode Status, string ETag, byte[] Bo
     public string? VersionId { get; init; }
 
     /// <summary>This answer, when it has that status.</summary>
-    public CrashAnswer Expect(HttpStatusCode status)
-        => Status == status ? this : throw new WrongAnswerException(Status, $"{(int)Status} instead of {(int)status}: {Encoding.UTF8.GetString(Body)}");
+    public CrashResponse Expect(HttpStatusCode status)
+        => Status == status ? this : throw new UnexpectedResponseException(Status, $"{(int)Status} instead of {(int)status}: {Encoding.UTF8.GetString(Body)}");
 }
 
 /// <summary>A server answered something else than it has to.</summary>
-internal sealed class WrongAnswerException(HttpStatusCode status, string message) : InvalidOperationException(message)
+internal sealed class UnexpectedResponseException(HttpStatusCode status, string message) : InvalidOperationException(message)
 {
     public HttpStatusCode Status { get; } = status;
 }

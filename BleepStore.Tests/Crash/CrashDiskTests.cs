@@ -93,7 +93,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
         await CheckAsync(first.Bench, Math.Min(DisksPerRecording, disks));
         for (var done = DisksPerRecording; done < disks; done += DisksPerRecording)
         {
-            using var bench = await CrashBench.RecordAsync(Seed + (done / DisksPerRecording), Token);
+            using var bench = await CrashSimulator.RecordAsync(Seed + (done / DisksPerRecording), Token);
             await CheckAsync(bench, Math.Min(DisksPerRecording, disks - done));
         }
     }
@@ -120,7 +120,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
         fault.ShouldNotBeNull($"{looked} disks of a server with {mutant} look as if nothing were wrong");
     }
 
-    private async Task CheckAsync(CrashBench bench, int disks)
+    private async Task CheckAsync(CrashSimulator bench, int disks)
     {
         output.WriteLine(bench.Describe());
         var fault = await bench.FindFaultAsync(bench.Recording.Trace, from: 0, disks, Token);
@@ -137,9 +137,9 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     /// <summary>The recording that all of these tests look at.</summary>
     public sealed class FirstRecording : IAsyncLifetime
     {
-        internal CrashBench Bench { get; private set; } = null!;
+        internal CrashSimulator Bench { get; private set; } = null!;
 
-        public async ValueTask InitializeAsync() => Bench = await CrashBench.RecordAsync(Seed, TestContext.Current.CancellationToken);
+        public async ValueTask InitializeAsync() => Bench = await CrashSimulator.RecordAsync(Seed, TestContext.Current.CancellationToken);
 
         public ValueTask DisposeAsync()
         {

@@ -53,7 +53,7 @@ internal sealed class CrashWorker(int number, CrashClient client, int seed)
 
                 answer.Expect(version is null ? HttpStatusCode.NoContent : HttpStatusCode.OK);
             }
-            catch (Exception e) when (e is OutcomeUnknownException || (TakesErrors && e is WrongAnswerException { Status: >= HttpStatusCode.InternalServerError }))
+            catch (Exception e) when (e is OutcomeUnknownException || (TakesErrors && e is UnexpectedResponseException { Status: >= HttpStatusCode.InternalServerError }))
             {
                 return;
             }

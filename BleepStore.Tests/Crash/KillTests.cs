@@ -64,7 +64,7 @@ public sealed class KillTests(ITestOutputHelper output)
                 },
                 token)));
             await run;
-            await server.WaitForExitAsync(Patience.Limit, token);
+            await server.WaitForExitAsync(TestTimeout.Limit, token);
             atPoints += left > 0 ? 1 : 0;
         }
 
@@ -131,7 +131,7 @@ public sealed class KillTests(ITestOutputHelper output)
         }
         catch (OutcomeUnknownException)
         {
-            await server.WaitForExitAsync(Patience.Limit, cancellationToken);
+            await server.WaitForExitAsync(TestTimeout.Limit, cancellationToken);
         }
     }
 }

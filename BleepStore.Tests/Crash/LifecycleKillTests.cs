@@ -37,7 +37,7 @@ public sealed class LifecycleKillTests
         await ChangeAsync(server, PutAllAsync);
 
         server.Relaunch(options => options with { Environment = At("lifecycle.placed:1") });
-        await server.WaitForExitAsync(Patience.Limit, Token);
+        await server.WaitForExitAsync(TestTimeout.Limit, Token);
 
         // Between the lives both ends become due, and only the last is still in front of the rules.
         await ChangeAsync(server, async (metadata, bucketId) =>
@@ -52,7 +52,7 @@ public sealed class LifecycleKillTests
             }
         });
         server.Relaunch(options => options with { Environment = At("lifecycle.ended:1") });
-        await server.WaitForExitAsync(Patience.Limit, Token);
+        await server.WaitForExitAsync(TestTimeout.Limit, Token);
         await ChangeAsync(server, async (metadata, bucketId) =>
         {
             (await metadata.FindObjectAsync(bucketId, Ends.Last, Token)).ShouldBeNull("the rules came to it after it became due");
@@ -96,7 +96,7 @@ public sealed class LifecycleKillTests
     private static async Task UntilGoneAsync(CrashClient client, string key)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(TestTimeout.Limit);
         using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         while (await client.GetAsync(key, limit.Token) is not null)
         {

@@ -20,7 +20,7 @@ public sealed class LostSyncTests(ITestOutputHelper output)
     [InlineData("objects/??", false)]
     public async Task What_is_acknowledged_after_a_failed_sync_and_a_restart_outlives_a_loss_of_power(string pattern, bool isAtStop)
     {
-        using var bench = await CrashBench.RecordLostSyncAsync(Seed, pattern, isAtStop, Token);
+        using var bench = await CrashSimulator.RecordLostSyncAsync(Seed, pattern, isAtStop, Token);
         output.WriteLine(bench.Describe());
 
         var fault = await bench.FindFaultAsync(bench.Recording.Trace, from: 0, Disks, Token);

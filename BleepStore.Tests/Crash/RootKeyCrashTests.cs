@@ -61,9 +61,9 @@ public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotat
     /// <summary>The recording that all of these tests look at.</summary>
     public sealed class RotationsRecording : IAsyncLifetime
     {
-        internal CrashBench Bench { get; private set; } = null!;
+        internal CrashSimulator Bench { get; private set; } = null!;
 
-        public async ValueTask InitializeAsync() => Bench = await CrashBench.RecordRotationsAsync(Seed, TestContext.Current.CancellationToken);
+        public async ValueTask InitializeAsync() => Bench = await CrashSimulator.RecordRotationsAsync(Seed, TestContext.Current.CancellationToken);
 
         public ValueTask DisposeAsync()
         {

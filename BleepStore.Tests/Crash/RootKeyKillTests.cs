@@ -32,7 +32,7 @@ public sealed class RootKeyKillTests
             server.Relaunch(options => options with { Environment = At(point) });
             await server.WaitUntilReadyAsync(Token);
             (await RunAsync(server, "key", "rotate")).ExitCode.ShouldBe(1, point);
-            await server.WaitForExitAsync(Patience.Limit, Token);
+            await server.WaitForExitAsync(TestTimeout.Limit, Token);
 
             server.Relaunch(options => options with { Environment = At(null) });
             await server.WaitUntilReadyAsync(Token);
@@ -69,7 +69,7 @@ public sealed class RootKeyKillTests
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
         var environment = new Dictionary<string, string>();
-        var exitCode = await CommandLineRun.RunAsync([.. arguments, "--url", server.AdminUrl!.ToString()], environment, output, errors);
+        var exitCode = await CommandLineApp.RunAsync([.. arguments, "--url", server.AdminUrl!.ToString()], environment, output, errors);
         return (exitCode, output.ToString());
     }
 }

@@ -25,7 +25,7 @@ public sealed class SharedKillTests(ITestOutputHelper output)
         ServerProcess[] servers = [first, second];
         CrashClient[] clients = [new() { Endpoint = first.S3Url }, new() { Endpoint = second.S3Url }];
         await clients[0].CreateBucketAsync(Token);
-        var crowd = new CrashCrowd(clients, seed: 20261224);
+        var crowd = new CrashWorkload(clients, seed: 20261224);
         for (var round = 0; round < Rounds; round++)
         {
             var victim = round % 3;

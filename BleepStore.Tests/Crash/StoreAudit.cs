@@ -76,7 +76,7 @@ internal static class StoreAudit
 
     private static async Task<List<UInt128>> NamedInlineAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
-        var walk = new StoreWalk(metadata, new ReaderRegistry());
+        var walk = new StoreScanner(metadata, new ReaderRegistry());
         var named = new List<UInt128>();
         void Add(IEnumerable<Segment> segments)
             => named.AddRange(segments.Where(segment => segment.Kind == SegmentKind.Inline).Select(segment => segment.BlobId));

@@ -22,7 +22,7 @@ public sealed class CliReferenceTests
 
     private static readonly string[] CommonNames = ["--config", "--data", "--url", "--account"];
 
-    private readonly RootCommand _root = CommandLineRun.BuildRoot(new CommandBuilder(new Dictionary<string, string>(), TextWriter.Null, TextWriter.Null));
+    private readonly RootCommand _root = CommandLineApp.BuildRoot(new CommandBuilder(new Dictionary<string, string>(), TextWriter.Null, TextWriter.Null));
 
     [Fact]
     public void The_reference_matches_the_command_tree()

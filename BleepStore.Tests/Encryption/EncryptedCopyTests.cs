@@ -38,7 +38,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
             (await bucket.PutAsync("source", bytes, Headers(from))).Status.ShouldBe(200);
             var copied = await bucket.CopyAsync("source", "copy", [.. SourceHeaders(from), .. Headers(to, seed: 2)]);
             copied.Status.ShouldBe(200, copied.Text);
-            var got = await bucket.GetAsync("copy", to == "customer" ? EncryptionParts.Customer(2) : []);
+            var got = await bucket.GetAsync("copy", to == "customer" ? TestEncryption.Customer(2) : []);
             got.Body.ShouldBe(bytes);
             copied.Element("ETag").ShouldBe(got.Header("ETag"));
             (got.Header("ETag") == $"\"{TestBucket.Md5(bytes)}\"").ShouldBe(to is "plain" or "s3");
@@ -55,18 +55,18 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     public async Task The_key_of_a_source_is_demanded_checked_and_fits_no_other_source()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        await bucket.PutAsync("source", "Hello", EncryptionParts.Customer(1));
+        await bucket.PutAsync("source", "Hello", TestEncryption.Customer(1));
         await bucket.PutAsync("plain", "Hello");
         await bucket.PutAsync("s3", "Hello", (Sse, "AES256"));
         EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("source", "copy"), 400, "InvalidRequest", "The correct parameters must be provided");
-        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("source", "copy", EncryptionParts.Source(2)), 403, "AccessDenied", "correct secret key");
-        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("source", "copy", EncryptionParts.Customer(1)), 400, "InvalidRequest", "The correct parameters must be provided");
-        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("plain", "copy", EncryptionParts.Source(1)), 400, "InvalidRequest", "not applicable");
-        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("s3", "copy", EncryptionParts.Source(1)), 400, "InvalidRequest", "not applicable");
+        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("source", "copy", TestEncryption.Source(2)), 403, "AccessDenied", "correct secret key");
+        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("source", "copy", TestEncryption.Customer(1)), 400, "InvalidRequest", "The correct parameters must be provided");
+        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("plain", "copy", TestEncryption.Source(1)), 400, "InvalidRequest", "not applicable");
+        EncryptedObjectTests.ShouldBeRefused(await bucket.CopyAsync("s3", "copy", TestEncryption.Source(1)), 400, "InvalidRequest", "not applicable");
         (await bucket.HeadAsync("copy")).Status.ShouldBe(404);
-        (await bucket.CopyAsync("source", "copy", [.. EncryptionParts.Source(1), .. EncryptionParts.Customer(2)])).Status.ShouldBe(200);
-        (await bucket.GetAsync("copy", EncryptionParts.Customer(2))).Text.ShouldBe("Hello");
-        (await bucket.GetAsync("source", EncryptionParts.Customer(1))).Text.ShouldBe("Hello");
+        (await bucket.CopyAsync("source", "copy", [.. TestEncryption.Source(1), .. TestEncryption.Customer(2)])).Status.ShouldBe(200);
+        (await bucket.GetAsync("copy", TestEncryption.Customer(2))).Text.ShouldBe("Hello");
+        (await bucket.GetAsync("source", TestEncryption.Customer(1))).Text.ShouldBe("Hello");
     }
 
     [Fact]
@@ -76,12 +76,12 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
         await bucket.PutAsync("key", "Hello", ("x-amz-meta-a", "1"));
         (await bucket.CopyAsync("key", "key")).ErrorCode.ShouldBe("InvalidRequest");
         (await bucket.CopyAsync("key", "key", (Sse, "AES256"))).Header(Sse).ShouldBe("AES256");
-        (await bucket.CopyAsync("key", "key", EncryptionParts.Customer(1))).Status.ShouldBe(200);
-        (await bucket.CopyAsync("key", "key", [.. EncryptionParts.Source(1), .. EncryptionParts.Customer(2)])).Status.ShouldBe(200);
-        var got = await bucket.GetAsync("key", EncryptionParts.Customer(2));
+        (await bucket.CopyAsync("key", "key", TestEncryption.Customer(1))).Status.ShouldBe(200);
+        (await bucket.CopyAsync("key", "key", [.. TestEncryption.Source(1), .. TestEncryption.Customer(2)])).Status.ShouldBe(200);
+        var got = await bucket.GetAsync("key", TestEncryption.Customer(2));
         got.Text.ShouldBe("Hello");
         got.Header("x-amz-meta-a").ShouldBe("1");
-        (await bucket.GetAsync("key", EncryptionParts.Customer(1))).Status.ShouldBe(403);
+        (await bucket.GetAsync("key", TestEncryption.Customer(1))).Status.ShouldBe(403);
         await bucket.PutAsync("kms", "Hello", Headers("kms"));
         var bare = await bucket.CopyAsync("kms", "kms");
         bare.Status.ShouldBe(200, "who says nothing asks for the encryption of the bucket, which the source has not");
@@ -95,16 +95,16 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     public async Task An_upload_in_parts_is_encrypted_as_it_was_opened(string kind)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        (string, string)[] key = kind == "customer" ? EncryptionParts.Customer(1) : [];
+        (string, string)[] key = kind == "customer" ? TestEncryption.Customer(1) : [];
         var source = TestBucket.Bytes(200_000, 9);
-        await bucket.PutAsync("source", source, EncryptionParts.Customer(5));
+        await bucket.PutAsync("source", source, TestEncryption.Customer(5));
         var created = await bucket.SendAsync("POST", "key", "uploads", null, Headers(kind));
         var upload = created.Element("UploadId")!;
         var first = TestBucket.Bytes(MinPart, 1);
         var part = await bucket.PutPartAsync("key", upload, 1, first, key);
         var copied = await bucket.SendAsync(
             "PUT", "key", $"partNumber=2&uploadId={upload}", null,
-            [("x-amz-copy-source", $"/{bucket.Name}/source"), ("x-amz-copy-source-range", "bytes=100-150099"), .. EncryptionParts.Source(5), .. key]);
+            [("x-amz-copy-source", $"/{bucket.Name}/source"), ("x-amz-copy-source-range", "bytes=100-150099"), .. TestEncryption.Source(5), .. key]);
         copied.Status.ShouldBe(200, copied.Text);
         var small = await bucket.PutPartAsync("key", upload, 3, "end"u8.ToArray(), key);
         (await bucket.SendAsync("GET", "key", $"uploadId={upload}", null)).Elements("PartNumber").ShouldBe(["1", "2", "3"], "to list parts needs no key");
@@ -121,7 +121,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
         foreach (var response in new[] { created, part, copied, small, got })
         {
             response.Header(Sse).ShouldBe(kind switch { "s3" => "AES256", "kms" => "aws:kms", _ => null });
-            response.Header(Sse + "-customer-key-MD5").ShouldBe(kind == "customer" ? EncryptionParts.Md5Of(1) : null);
+            response.Header(Sse + "-customer-key-MD5").ShouldBe(kind == "customer" ? TestEncryption.Md5Of(1) : null);
         }
 
         completed.Header(Sse).ShouldBe(kind switch { "s3" => "AES256", "kms" => "aws:kms", _ => null });
@@ -131,7 +131,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
         if (kind == "customer")
         {
             (await bucket.GetAsync("key")).Status.ShouldBe(400);
-            (await bucket.GetAsync("key", EncryptionParts.Customer(2))).Status.ShouldBe(403);
+            (await bucket.GetAsync("key", TestEncryption.Customer(2))).Status.ShouldBe(403);
         }
     }
 
@@ -140,26 +140,26 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("source", "Hello");
-        var secret = await bucket.CreateUploadAsync("secret", EncryptionParts.Customer(1));
+        var secret = await bucket.CreateUploadAsync("secret", TestEncryption.Customer(1));
         var plain = await bucket.CreateUploadAsync("plain");
         var managed = await bucket.CreateUploadAsync("managed", (Sse, "AES256"));
         const string missing = "Subsequent part requests must include the appropriate encryption parameters";
         EncryptedObjectTests.ShouldBeRefused(await bucket.PutPartAsync("secret", secret, 1, "x"u8.ToArray()), 400, "InvalidRequest", missing);
         EncryptedObjectTests.ShouldBeRefused(
-            await bucket.PutPartAsync("secret", secret, 1, "x"u8.ToArray(), EncryptionParts.Customer(2)), 400, "InvalidRequest", "did not match the ones used originally");
-        EncryptedObjectTests.ShouldBeRefused(await bucket.PutPartAsync("plain", plain, 1, "x"u8.ToArray(), EncryptionParts.Customer(1)), 400, "InvalidRequest", missing);
-        EncryptedObjectTests.ShouldBeRefused(await bucket.PutPartAsync("managed", managed, 1, "x"u8.ToArray(), EncryptionParts.Customer(1)), 400, "InvalidRequest", missing);
+            await bucket.PutPartAsync("secret", secret, 1, "x"u8.ToArray(), TestEncryption.Customer(2)), 400, "InvalidRequest", "did not match the ones used originally");
+        EncryptedObjectTests.ShouldBeRefused(await bucket.PutPartAsync("plain", plain, 1, "x"u8.ToArray(), TestEncryption.Customer(1)), 400, "InvalidRequest", missing);
+        EncryptedObjectTests.ShouldBeRefused(await bucket.PutPartAsync("managed", managed, 1, "x"u8.ToArray(), TestEncryption.Customer(1)), 400, "InvalidRequest", missing);
         EncryptedObjectTests.ShouldBeRefused(
             await bucket.PutPartAsync("managed", managed, 1, "x"u8.ToArray(), (Sse, "AES256")), 400, "InvalidArgument", "not supported for this operation");
         EncryptedObjectTests.ShouldBeRefused(
             await bucket.SendAsync("PUT", "secret", $"partNumber=1&uploadId={secret}", null, ("x-amz-copy-source", $"/{bucket.Name}/source")), 400, "InvalidRequest", missing);
         (await bucket.SendAsync("GET", "secret", $"uploadId={secret}", null)).Elements("PartNumber").ShouldBeEmpty();
 
-        var part = await bucket.PutPartAsync("secret", secret, 1, "x"u8.ToArray(), EncryptionParts.Customer(1));
+        var part = await bucket.PutPartAsync("secret", secret, 1, "x"u8.ToArray(), TestEncryption.Customer(1));
         var list = TestBucket.PartList((1, part.Header("ETag")!.Trim('"')));
-        EncryptedObjectTests.ShouldBeRefused(await bucket.CompleteAsync("secret", secret, list, EncryptionParts.Customer(2)), 400, "InvalidRequest", "did not match");
-        (await bucket.CompleteAsync("secret", secret, list, EncryptionParts.Customer(1))).Status.ShouldBe(200);
-        (await bucket.GetAsync("secret", EncryptionParts.Customer(1))).Text.ShouldBe("x");
+        EncryptedObjectTests.ShouldBeRefused(await bucket.CompleteAsync("secret", secret, list, TestEncryption.Customer(2)), 400, "InvalidRequest", "did not match");
+        (await bucket.CompleteAsync("secret", secret, list, TestEncryption.Customer(1))).Status.ShouldBe(200);
+        (await bucket.GetAsync("secret", TestEncryption.Customer(1))).Text.ShouldBe("x");
     }
 
     [Theory]
@@ -169,24 +169,24 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (string, string)[] algorithm = isNamed ? [("x-amz-checksum-algorithm", "CRC64NVME")] : [];
-        var upload = await bucket.CreateUploadAsync("key", [.. algorithm, .. EncryptionParts.Customer(1)]);
-        var part = await bucket.PutPartAsync("key", upload, 1, "x"u8.ToArray(), EncryptionParts.Customer(1));
+        var upload = await bucket.CreateUploadAsync("key", [.. algorithm, .. TestEncryption.Customer(1)]);
+        var part = await bucket.PutPartAsync("key", upload, 1, "x"u8.ToArray(), TestEncryption.Customer(1));
         var list = TestBucket.PartList((1, part.Header("ETag")!.Trim('"')));
         var answer = await bucket.CompleteAsync("key", upload, list);
         if (isNamed)
         {
             EncryptedObjectTests.ShouldBeRefused(answer, 400, "InvalidRequest", "The object was stored using a form of Server Side Encryption");
-            answer = await bucket.CompleteAsync("key", upload, list, EncryptionParts.Customer(1));
+            answer = await bucket.CompleteAsync("key", upload, list, TestEncryption.Customer(1));
         }
 
         answer.ErrorCode.ShouldBeNull(answer.Text);
-        (await bucket.GetAsync("key", EncryptionParts.Customer(1))).Text.ShouldBe("x");
+        (await bucket.GetAsync("key", TestEncryption.Customer(1))).Text.ShouldBe("x");
     }
 
     [Theory]
     [InlineData("<SSEAlgorithm>AES256</SSEAlgorithm>", "AES256", null)]
-    [InlineData("<SSEAlgorithm>aws:kms</SSEAlgorithm>", "aws:kms", EncryptionParts.FirstKmsKey)]
-    [InlineData("<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>" + EncryptionParts.SecondKmsKey + "</KMSMasterKeyID>", "aws:kms", EncryptionParts.SecondKmsKey)]
+    [InlineData("<SSEAlgorithm>aws:kms</SSEAlgorithm>", "aws:kms", TestEncryption.FirstKmsKey)]
+    [InlineData("<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>" + TestEncryption.SecondKmsKey + "</KMSMasterKeyID>", "aws:kms", TestEncryption.SecondKmsKey)]
     public async Task What_says_nothing_is_encrypted_as_its_bucket_says(string rule, string kind, string? keyId)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
@@ -202,7 +202,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
         }
 
         (await bucket.GetAsync("before")).Header(Sse).ShouldBeNull("what was there stays as it is");
-        (await bucket.PutAsync("own", "Hello", EncryptionParts.Customer(1))).Header(Sse).ShouldBeNull("a request's own wish goes before");
+        (await bucket.PutAsync("own", "Hello", TestEncryption.Customer(1))).Header(Sse).ShouldBeNull("a request's own wish goes before");
         (await bucket.PutAsync("own", "Hello", (Sse, "AES256"))).Header(Sse).ShouldBe("AES256");
     }
 
@@ -220,7 +220,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var customer = new TestForm().With("key", "customer");
-        foreach (var (name, value) in EncryptionParts.Customer(1))
+        foreach (var (name, value) in TestEncryption.Customer(1))
         {
             customer.With(name, value);
         }
@@ -229,8 +229,8 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
             bucket, customer.WithFile("Hello"), """["starts-with", "$key", ""], ["starts-with", "$x-amz-server-side-encryption-customer-algorithm", ""]""",
             """["starts-with", "$x-amz-server-side-encryption-customer-key", ""], ["starts-with", "$x-amz-server-side-encryption-customer-key-md5", ""]"""));
         answer.Status.ShouldBe(204, answer.Text);
-        answer.Header(Sse + "-customer-key-MD5").ShouldBe(EncryptionParts.Md5Of(1));
-        (await bucket.GetAsync("customer", EncryptionParts.Customer(1))).Text.ShouldBe("Hello");
+        answer.Header(Sse + "-customer-key-MD5").ShouldBe(TestEncryption.Md5Of(1));
+        (await bucket.GetAsync("customer", TestEncryption.Customer(1))).Text.ShouldBe("Hello");
         (await bucket.GetAsync("customer")).Status.ShouldBe(400);
 
         var large = new string('x', 300_000);
@@ -246,22 +246,22 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     public async Task Attributes_of_an_object_are_told_to_the_holder_of_its_key()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        await bucket.PutAsync("key", "Hello", EncryptionParts.Customer(1));
+        await bucket.PutAsync("key", "Hello", TestEncryption.Customer(1));
         (string, string) wanted = ("x-amz-object-attributes", "ObjectSize");
-        (await bucket.SendAsync("GET", "key", "attributes", null, [wanted, .. EncryptionParts.Customer(1)])).Element("ObjectSize").ShouldBe("5");
+        (await bucket.SendAsync("GET", "key", "attributes", null, [wanted, .. TestEncryption.Customer(1)])).Element("ObjectSize").ShouldBe("5");
         (await bucket.SendAsync("GET", "key", "attributes", null, wanted)).Status.ShouldBe(400);
-        (await bucket.SendAsync("GET", "key", "attributes", null, [wanted, .. EncryptionParts.Customer(2)])).Status.ShouldBe(403);
+        (await bucket.SendAsync("GET", "key", "attributes", null, [wanted, .. TestEncryption.Customer(2)])).Status.ShouldBe(403);
     }
 
     private static (string Name, string Value)[] Headers(string kind, byte seed = 1) => kind switch
     {
         "s3" => [(Sse, "AES256")],
         "kms" => [(Sse, "aws:kms")],
-        "customer" => EncryptionParts.Customer(seed),
+        "customer" => TestEncryption.Customer(seed),
         _ => [],
     };
 
-    private static (string Name, string Value)[] SourceHeaders(string kind) => kind == "customer" ? EncryptionParts.Source(1) : [];
+    private static (string Name, string Value)[] SourceHeaders(string kind) => kind == "customer" ? TestEncryption.Source(1) : [];
 
     private static async Task SetDefaultAsync(TestBucket bucket, string rule)
     {

@@ -24,25 +24,25 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(size);
-        var put = await bucket.PutAsync("key", bytes, EncryptionParts.Customer(1));
+        var put = await bucket.PutAsync("key", bytes, TestEncryption.Customer(1));
         put.Status.ShouldBe(200, put.Text);
         ShouldSayCustomerKey(put);
         put.Header("ETag").ShouldNotBe($"\"{TestBucket.Md5(bytes)}\"");
 
-        var got = await bucket.GetAsync("key", EncryptionParts.Customer(1));
+        var got = await bucket.GetAsync("key", TestEncryption.Customer(1));
         (got.Status, got.IsWhole).ShouldBe((200, true));
         got.Body.ShouldBe(bytes);
         ShouldSayCustomerKey(got);
         got.Header("ETag").ShouldBe(put.Header("ETag"));
-        var head = await bucket.HeadAsync("key", EncryptionParts.Customer(1));
+        var head = await bucket.HeadAsync("key", TestEncryption.Customer(1));
         head.Header("Content-Length").ShouldBe(size.ToString(System.Globalization.CultureInfo.InvariantCulture));
         ShouldSayCustomerKey(head);
 
         ShouldBeRefused(await bucket.GetAsync("key"), 400, "InvalidRequest", "The object was stored using a form of Server Side Encryption");
-        ShouldBeRefused(await bucket.GetAsync("key", EncryptionParts.Customer(2)), 403, "AccessDenied", "must provide the correct secret key");
+        ShouldBeRefused(await bucket.GetAsync("key", TestEncryption.Customer(2)), 403, "AccessDenied", "must provide the correct secret key");
         (await bucket.HeadAsync("key")).Status.ShouldBe(400);
-        (await bucket.HeadAsync("key", EncryptionParts.Customer(2))).Status.ShouldBe(403);
-        var withoutDigest = EncryptionParts.Customer(1).Where(header => header.Item1 != KeyMd5).ToArray();
+        (await bucket.HeadAsync("key", TestEncryption.Customer(2))).Status.ShouldBe(403);
+        var withoutDigest = TestEncryption.Customer(1).Where(header => header.Item1 != KeyMd5).ToArray();
         ShouldBeRefused(await bucket.GetAsync("key", withoutDigest), 403, "AccessDenied", "provide the client calculated MD5");
         (await bucket.HeadAsync("key", withoutDigest)).Status.ShouldBe(403);
         (await bucket.DeleteAsync("key")).Status.ShouldBe(204, "to delete needs no key");
@@ -52,7 +52,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     public async Task A_bucket_can_block_customers_keys_for_all_that_is_written_from_then_on()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        var key = EncryptionParts.Customer(1);
+        var key = TestEncryption.Customer(1);
         (await bucket.PutAsync("before", "Hello", key)).Status.ShouldBe(200);
         var upload = await bucket.CreateUploadAsync("open", key);
         await BlockAsync(bucket, "SSE-C");
@@ -94,7 +94,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
         }
 
         (await bucket.GetAsync("key")).Body.ShouldBe(bytes);
-        ShouldBeRefused(await bucket.GetAsync("key", EncryptionParts.Customer(1)), 400, "InvalidRequest", "not applicable to this object");
+        ShouldBeRefused(await bucket.GetAsync("key", TestEncryption.Customer(1)), 400, "InvalidRequest", "not applicable to this object");
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(100_000);
         var put = await bucket.PutAsync(
-            "key", bytes, (Sse, "aws:kms"), (KmsKeyId, EncryptionParts.SecondKmsKey), (Context, EncodedContext), (Sse + "-bucket-key-enabled", "true"));
+            "key", bytes, (Sse, "aws:kms"), (KmsKeyId, TestEncryption.SecondKmsKey), (Context, EncodedContext), (Sse + "-bucket-key-enabled", "true"));
         put.Status.ShouldBe(200, put.Text);
         put.Header(Context).ShouldBe(EncodedContext);
         var got = await bucket.GetAsync("key");
@@ -112,13 +112,13 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
         foreach (var response in new[] { put, got, await bucket.HeadAsync("key") })
         {
             response.Header(Sse).ShouldBe("aws:kms");
-            response.Header(KmsKeyId).ShouldBe(EncryptionParts.SecondKmsKey);
+            response.Header(KmsKeyId).ShouldBe(TestEncryption.SecondKmsKey);
             response.Header(Sse + "-bucket-key-enabled").ShouldBe("true");
             response.Header("ETag").ShouldNotBe($"\"{TestBucket.Md5(bytes)}\"");
         }
 
         var byDefault = await bucket.PutAsync("default", bytes, (Sse, "aws:kms"));
-        byDefault.Header(KmsKeyId).ShouldBe(EncryptionParts.FirstKmsKey);
+        byDefault.Header(KmsKeyId).ShouldBe(TestEncryption.FirstKmsKey);
         byDefault.Header(Sse + "-bucket-key-enabled").ShouldBeNull();
         (await bucket.PutAsync("managed", bytes, (Sse, "aws:kms"), (KmsKeyId, "alias/aws/s3"))).Header(KmsKeyId).ShouldBe("alias/aws/s3");
         (await bucket.GetAsync("managed")).Body.ShouldBe(bytes);
@@ -135,8 +135,8 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(200_000);
-        await bucket.PutAsync("key", bytes, EncryptionParts.Customer(1));
-        var got = await bucket.GetAsync("key", [("Range", range), .. EncryptionParts.Customer(1)]);
+        await bucket.PutAsync("key", bytes, TestEncryption.Customer(1));
+        var got = await bucket.GetAsync("key", [("Range", range), .. TestEncryption.Customer(1)]);
         got.Status.ShouldBe(206);
         got.Header("Content-Range").ShouldBe($"bytes {offset}-{offset + length - 1}/200000");
         got.Body.ShouldBe(bytes.AsSpan(offset, length).ToArray());
@@ -149,8 +149,8 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(70_000);
         var checksum = TestBucket.Checksum(BleepStore.Api.Wire.Checksums.ChecksumAlgorithm.Crc32C, bytes);
-        (await bucket.PutAsync("key", bytes, [("x-amz-checksum-crc32c", checksum), .. EncryptionParts.Customer(1)])).Status.ShouldBe(200);
-        (await bucket.GetAsync("key", [("x-amz-checksum-mode", "ENABLED"), .. EncryptionParts.Customer(1)])).Header("x-amz-checksum-crc32c").ShouldBe(checksum);
+        (await bucket.PutAsync("key", bytes, [("x-amz-checksum-crc32c", checksum), .. TestEncryption.Customer(1)])).Status.ShouldBe(200);
+        (await bucket.GetAsync("key", [("x-amz-checksum-mode", "ENABLED"), .. TestEncryption.Customer(1)])).Header("x-amz-checksum-crc32c").ShouldBe(checksum);
         (await bucket.PutAsync("bad", bytes, [("x-amz-checksum-crc32c", "AAAAAA=="), (Sse, "AES256")])).ErrorCode.ShouldBe("BadDigest");
         (await bucket.HeadAsync("bad")).Status.ShouldBe(404);
     }
@@ -174,15 +174,15 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     public async Task A_customers_key_that_is_not_whole_and_right_is_refused_everywhere(string algorithm, string key, string md5, string code, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        await bucket.PutAsync("there", "Hello", EncryptionParts.Customer(1));
+        await bucket.PutAsync("there", "Hello", TestEncryption.Customer(1));
         await bucket.PutAsync("plain", "Hello");
-        var shortKey = EncryptionParts.Key(1)[..16];
+        var shortKey = TestEncryption.Key(1)[..16];
         (string, string)[] headers =
         [
             .. new[] { (Algorithm, algorithm), (Key, key), (KeyMd5, md5) }.Where(header => header.Item2 != "-").Select(header => (header.Item1, header.Item2 switch
             {
-                "K" => Convert.ToBase64String(EncryptionParts.Key(1)),
-                "M" => EncryptionParts.Md5Of(1),
+                "K" => Convert.ToBase64String(TestEncryption.Key(1)),
+                "M" => TestEncryption.Md5Of(1),
                 "S" => Convert.ToBase64String(shortKey),
                 "N" => Convert.ToBase64String(System.Security.Cryptography.MD5.HashData(shortKey)),
                 var other => other,
@@ -197,7 +197,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
         {
             ShouldBeRefused(response, 400, code, message);
             response.Element("ArgumentName").ShouldBe(Sse);
-            response.Text.ShouldNotContain(Convert.ToBase64String(EncryptionParts.Key(1)), Case.Insensitive, "a key is never repeated");
+            response.Text.ShouldNotContain(Convert.ToBase64String(TestEncryption.Key(1)), Case.Insensitive, "a key is never repeated");
         }
 
         (await bucket.HeadAsync("key")).Status.ShouldBe(404);
@@ -209,7 +209,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     [InlineData(Sse, "", 400, "InvalidArgument", "encryption method specified is not supported")]
     [InlineData(Sse, "aws:fsx", 400, "InvalidArgument", "encryption method specified is not supported")]
     [InlineData(Sse, "aws:kms:dsse", 501, "NotImplemented", "not implemented")]
-    [InlineData(KmsKeyId, EncryptionParts.FirstKmsKey, 400, "InvalidArgument", "requires HTTP header x-amz-server-side-encryption : aws:kms")]
+    [InlineData(KmsKeyId, TestEncryption.FirstKmsKey, 400, "InvalidArgument", "requires HTTP header x-amz-server-side-encryption : aws:kms")]
     [InlineData(Context, "e30=", 400, "InvalidArgument", "requires HTTP header x-amz-server-side-encryption : aws:kms")]
     [InlineData(Sse + "-bucket-key-enabled", "maybe", 400, "InvalidArgument", "true or false")]
     public async Task A_header_that_cannot_be_honoured_is_refused(string name, string value, int status, string code, string message)
@@ -270,19 +270,19 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var kind in new[] { "AES256", "aws:kms" })
         {
-            var put = await bucket.PutAsync("key", "Hello", [(Sse, kind), .. EncryptionParts.Customer(1)]);
+            var put = await bucket.PutAsync("key", "Hello", [(Sse, kind), .. TestEncryption.Customer(1)]);
             ShouldBeRefused(put, 400, "InvalidArgument", "incompatible with the encryption method specified");
             put.Element("ArgumentValue").ShouldBe(kind);
         }
 
         ShouldBeRefused(
-            await bucket.PutAsync("key", "Hello", [(Sse, "AES256"), (KmsKeyId, EncryptionParts.FirstKmsKey)]), 400, "InvalidArgument", "requires HTTP header");
+            await bucket.PutAsync("key", "Hello", [(Sse, "AES256"), (KmsKeyId, TestEncryption.FirstKmsKey)]), 400, "InvalidArgument", "requires HTTP header");
     }
 
     [Theory]
     [InlineData(Sse, "AES256")]
     [InlineData(Sse, "aws:kms")]
-    [InlineData(KmsKeyId, EncryptionParts.FirstKmsKey)]
+    [InlineData(KmsKeyId, TestEncryption.FirstKmsKey)]
     public async Task A_read_cannot_choose_the_encryption(string name, string value)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
@@ -295,8 +295,8 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     public async Task A_condition_needs_the_key_too_and_is_of_the_stored_tag()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        var tag = (await bucket.PutAsync("key", "Hello", EncryptionParts.Customer(1))).Header("ETag")!;
-        (await bucket.GetAsync("key", [("If-None-Match", tag), .. EncryptionParts.Customer(1)])).Status.ShouldBe(304);
+        var tag = (await bucket.PutAsync("key", "Hello", TestEncryption.Customer(1))).Header("ETag")!;
+        (await bucket.GetAsync("key", [("If-None-Match", tag), .. TestEncryption.Customer(1)])).Status.ShouldBe(304);
         (await bucket.GetAsync("key", ("If-None-Match", tag))).Status.ShouldBe(400);
         (await bucket.PutAsync("key", "World", [("If-Match", tag), (Sse, "AES256")])).Status.ShouldBe(200);
         (await bucket.GetAsync("key")).Text.ShouldBe("World");
@@ -305,7 +305,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     private static void ShouldSayCustomerKey(RawResponse response)
     {
         response.Header(Algorithm).ShouldBe("AES256");
-        response.Header(KeyMd5).ShouldBe(EncryptionParts.Md5Of(1));
+        response.Header(KeyMd5).ShouldBe(TestEncryption.Md5Of(1));
         response.Header(Sse).ShouldBeNull();
     }
 

@@ -17,7 +17,7 @@ public sealed class EncryptionOnDiskTests
     [Fact]
     public async Task No_plain_byte_and_no_key_is_on_disk_or_in_the_log_and_all_is_read_after_a_kill()
     {
-        var kmsMaterial = Convert.ToBase64String(EncryptionParts.Key(50));
+        var kmsMaterial = Convert.ToBase64String(TestEncryption.Key(50));
         await using var server = await ServerProcess.StartAsync(
             new ServerProcessOptions
             {
@@ -62,8 +62,8 @@ public sealed class EncryptionOnDiskTests
     {
         byte[][] secrets =
         [
-            Encoding.ASCII.GetBytes(Mark), EncryptionParts.Key(1), Encoding.ASCII.GetBytes(Convert.ToBase64String(EncryptionParts.Key(1))),
-            Encoding.ASCII.GetBytes(EncryptionParts.Md5Of(1)), EncryptionParts.Key(50), Encoding.ASCII.GetBytes(kmsMaterial),
+            Encoding.ASCII.GetBytes(Mark), TestEncryption.Key(1), Encoding.ASCII.GetBytes(Convert.ToBase64String(TestEncryption.Key(1))),
+            Encoding.ASCII.GetBytes(TestEncryption.Md5Of(1)), TestEncryption.Key(50), Encoding.ASCII.GetBytes(kmsMaterial),
         ];
         foreach (var file in Directory.GetFiles(server.DataDirectory, "*", SearchOption.AllDirectories))
         {
@@ -101,11 +101,11 @@ public sealed class EncryptionOnDiskTests
 
     private static void Customer(PutObjectRequest request)
         => (request.ServerSideEncryptionCustomerMethod, request.ServerSideEncryptionCustomerProvidedKey)
-            = (ServerSideEncryptionCustomerMethod.AES256, Convert.ToBase64String(EncryptionParts.Key(1)));
+            = (ServerSideEncryptionCustomerMethod.AES256, Convert.ToBase64String(TestEncryption.Key(1)));
 
     private static void Customer(GetObjectRequest request)
         => (request.ServerSideEncryptionCustomerMethod, request.ServerSideEncryptionCustomerProvidedKey)
-            = (ServerSideEncryptionCustomerMethod.AES256, Convert.ToBase64String(EncryptionParts.Key(1)));
+            = (ServerSideEncryptionCustomerMethod.AES256, Convert.ToBase64String(TestEncryption.Key(1)));
 
     private static async Task PutAsync(AmazonS3Client client, string key, int length, Action<PutObjectRequest> encrypt)
     {
@@ -117,7 +117,7 @@ public sealed class EncryptionOnDiskTests
 
     private static async Task PutPartsAsync(AmazonS3Client client, string key)
     {
-        var (method, secret) = (ServerSideEncryptionCustomerMethod.AES256, Convert.ToBase64String(EncryptionParts.Key(1)));
+        var (method, secret) = (ServerSideEncryptionCustomerMethod.AES256, Convert.ToBase64String(TestEncryption.Key(1)));
         var upload = await client.InitiateMultipartUploadAsync(
             new InitiateMultipartUploadRequest { BucketName = Bucket, Key = key, ServerSideEncryptionCustomerMethod = method, ServerSideEncryptionCustomerProvidedKey = secret },
             Token);

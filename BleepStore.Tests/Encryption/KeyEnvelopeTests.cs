@@ -11,11 +11,11 @@ public sealed class KeyEnvelopeTests
     [Fact]
     public void A_wrapped_key_opens_with_its_key_and_purpose_alone()
     {
-        var (wrapping, data) = (EncryptionParts.Key(1), EncryptionParts.Key(2));
+        var (wrapping, data) = (TestEncryption.Key(1), TestEncryption.Key(2));
         var wrapped = KeyEnvelope.Wrap(wrapping, data, Purpose);
         wrapped.Length.ShouldBe(112);
         KeyEnvelope.TryUnwrap(wrapping, wrapped, Purpose).ShouldBe(data);
-        KeyEnvelope.TryUnwrap(EncryptionParts.Key(3), wrapped, Purpose).ShouldBeNull();
+        KeyEnvelope.TryUnwrap(TestEncryption.Key(3), wrapped, Purpose).ShouldBeNull();
         foreach (var other in new[]
         {
             KeyEnvelope.PurposeOf(EncryptionMode.SseS3, "alias/a", "e30="), KeyEnvelope.PurposeOf(EncryptionMode.SseKms, "alias/b", "e30="),
@@ -31,7 +31,7 @@ public sealed class KeyEnvelopeTests
     [Fact]
     public void A_changed_byte_anywhere_never_gives_another_key()
     {
-        var (wrapping, data) = (EncryptionParts.Key(1), EncryptionParts.Key(2));
+        var (wrapping, data) = (TestEncryption.Key(1), TestEncryption.Key(2));
         var wrapped = KeyEnvelope.Wrap(wrapping, data, Purpose);
         for (var at = 0; at < wrapped.Length; at++)
         {

@@ -8,11 +8,11 @@ namespace BleepStore.Tests.Encryption;
 /// <summary>The bytes of an encrypted segment: any range of them is what was written, or an error.</summary>
 public sealed class SealedStreamTests
 {
-    private const int Frame = SealedLayout.FrameBytes;
-    private const int Plain = SealedLayout.PlainFrameBytes;
+    private const int Frame = EncryptedLayout.FrameBytes;
+    private const int Plain = EncryptedLayout.PlainFrameBytes;
 
     private static readonly BlobId Id = new(0, 1, 7);
-    private static readonly DataKey Key = new(EncryptionParts.Key(1), eTagKey: null);
+    private static readonly DataKey Key = new(TestEncryption.Key(1), eTagKey: null);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -26,8 +26,8 @@ public sealed class SealedStreamTests
         foreach (var (sourceRead, sealedRead) in new[] { (1 << 20, 1 << 20), (Plain, Frame), (1000, 4096), (Plain + 1, Frame - 1), (65_536, 131_072) })
         {
             var (stored, salt) = await SealAsync(plain, sourceRead, sealedRead);
-            stored.Length.ShouldBe((int)SealedLayout.StoredLength(length));
-            SealedLayout.PlainLength(stored.Length).ShouldBe(length);
+            stored.Length.ShouldBe((int)EncryptedLayout.StoredLength(length));
+            EncryptedLayout.PlainLength(stored.Length).ShouldBe(length);
             foreach (var openRead in new[] { 1 << 20, 131_072, 65_536, 4096, Frame - 1 })
             {
                 (await OpenAsync(stored, salt, length, 0, length, openRead)).ShouldBe(plain);
@@ -60,10 +60,10 @@ public sealed class SealedStreamTests
     [Fact]
     public async Task A_range_touches_only_the_frames_that_hold_it()
     {
-        OpeningStream.StoredRange(10 * Plain, 0, 1).ShouldBe((0, Frame));
-        OpeningStream.StoredRange(10 * Plain, Plain, 1).ShouldBe((Frame, Frame));
-        OpeningStream.StoredRange(10 * Plain, Plain - 1, 2).ShouldBe((0, 2 * Frame));
-        OpeningStream.StoredRange((10 * Plain) + 5, 10 * Plain, 5).ShouldBe((10 * Frame, 5 + SealedLayout.TagBytes));
+        DecryptingStream.StoredRange(10 * Plain, 0, 1).ShouldBe((0, Frame));
+        DecryptingStream.StoredRange(10 * Plain, Plain, 1).ShouldBe((Frame, Frame));
+        DecryptingStream.StoredRange(10 * Plain, Plain - 1, 2).ShouldBe((0, 2 * Frame));
+        DecryptingStream.StoredRange((10 * Plain) + 5, 10 * Plain, 5).ShouldBe((10 * Frame, 5 + EncryptedLayout.TagBytes));
 
         // The frames around it may be anything.
         var plain = TestBucket.Bytes(3 * Plain);
@@ -110,7 +110,7 @@ public sealed class SealedStreamTests
         var (_, otherSalt) = await SealAsync(plain, 100_000, 100_000);
         otherSalt.ShouldNotBe(salt, "no two segments have a key in common");
         Should.Throw<BlobCorruptException>(() => Key.OpenSegment(new BlobId(0, 1, 8), salt)).Message.ShouldContain("another key");
-        Should.Throw<BlobCorruptException>(() => new DataKey(EncryptionParts.Key(2), null).OpenSegment(Id, salt)).Message.ShouldContain("another key");
+        Should.Throw<BlobCorruptException>(() => new DataKey(TestEncryption.Key(2), null).OpenSegment(Id, salt)).Message.ShouldContain("another key");
         Should.Throw<BlobCorruptException>(() => Key.OpenSegment(Id, default)).Message.ShouldContain("says that it is plain");
         Should.Throw<BlobCorruptException>(() => Key.OpenSegment(Id, salt.AsSpan(1)));
         for (var at = 0; at < salt.Length; at++)
@@ -131,10 +131,10 @@ public sealed class SealedStreamTests
     {
         var plain = TestBucket.Bytes(length);
         using var cipher = Key.CreateSegment(Id, out var salt);
-        using var sealing = new SealingStream(new FailingSource(plain), cipher);
+        using var sealing = new EncryptingStream(new FailingSource(plain), cipher);
         var stored = new MemoryStream();
         await Should.ThrowAsync<InvalidOperationException>(() => sealing.CopyToAsync(stored, Token));
-        stored.Length.ShouldBeLessThan(SealedLayout.StoredLength(length));
+        stored.Length.ShouldBeLessThan(EncryptedLayout.StoredLength(length));
         await ShouldFailAsync(stored.ToArray(), salt.ToArray(), length);
     }
 
@@ -146,30 +146,30 @@ public sealed class SealedStreamTests
         var salt = Convert.FromHexString(Vectors.KeySalt);
         using var cipher = new DataKey(key, eTagKey: null).OpenSegment(new BlobId(1, 2, 3), salt);
         var sealedFrame = new byte[26];
-        cipher.Seal(5, isLast: true, "BleepStore"u8, sealedFrame);
+        cipher.Encrypt(5, isLast: true, "BleepStore"u8, sealedFrame);
         Convert.ToHexStringLower(sealedFrame).ShouldBe(Vectors.Frame);
         var plain = new byte[10];
-        cipher.TryOpen(5, isLast: false, sealedFrame, plain).ShouldBeFalse();
+        cipher.TryDecrypt(5, isLast: false, sealedFrame, plain).ShouldBeFalse();
         plain.ShouldAllBe(value => value == 0);
-        cipher.TryOpen(5, isLast: true, sealedFrame, plain).ShouldBeTrue();
+        cipher.TryDecrypt(5, isLast: true, sealedFrame, plain).ShouldBeTrue();
     }
 
     [Fact]
     public void An_entity_tag_is_the_MD5_only_where_it_may_be()
     {
         var md5 = MD5.HashData("Hello"u8);
-        new DataKey(EncryptionParts.Key(1), eTagKey: null).ETagOf(md5).ShouldBe(Convert.ToHexStringLower(md5));
-        var hidden = new DataKey(EncryptionParts.Key(1), EncryptionParts.Key(2)).ETagOf(md5);
+        new DataKey(TestEncryption.Key(1), eTagKey: null).ComputeETag(md5).ShouldBe(Convert.ToHexStringLower(md5));
+        var hidden = new DataKey(TestEncryption.Key(1), TestEncryption.Key(2)).ComputeETag(md5);
         hidden.Length.ShouldBe(32);
         hidden.ShouldNotBe(Convert.ToHexStringLower(md5));
-        new DataKey(EncryptionParts.Key(3), EncryptionParts.Key(2)).ETagOf(md5).ShouldBe(hidden, "a client's second attempt gets the same");
+        new DataKey(TestEncryption.Key(3), TestEncryption.Key(2)).ComputeETag(md5).ShouldBe(hidden, "a client's second attempt gets the same");
         Key.ToString().ShouldBe("data key");
     }
 
     private static async Task<(byte[] Stored, byte[] Salt)> SealAsync(byte[] plain, int sourceRead, int sealedRead)
     {
         using var cipher = Key.CreateSegment(Id, out var salt);
-        using var sealing = new SealingStream(new SlowSource(plain, sourceRead), cipher);
+        using var sealing = new EncryptingStream(new SlowSource(plain, sourceRead), cipher);
         using var stored = new MemoryStream();
         await CopyAsync(sealing, stored, sealedRead);
         return (stored.ToArray(), salt.ToArray());
@@ -183,12 +183,12 @@ public sealed class SealedStreamTests
         return opened.ToArray();
     }
 
-    private static OpeningStream Open(byte[] stored, byte[] salt, long plainLength, long offset, long length)
+    private static DecryptingStream Open(byte[] stored, byte[] salt, long plainLength, long offset, long length)
     {
-        var (from, count) = OpeningStream.StoredRange(plainLength, offset, length);
+        var (from, count) = DecryptingStream.StoredRange(plainLength, offset, length);
         from = Math.Min(from, stored.Length);
         var source = new MemoryStream(stored, (int)from, (int)Math.Min(count, stored.Length - from));
-        return OpeningStream.Open(source, Key.OpenSegment(Id, salt), Id, plainLength, offset, length);
+        return DecryptingStream.Open(source, Key.OpenSegment(Id, salt), Id, plainLength, offset, length);
     }
 
     private static async Task ShouldFailAsync(byte[] stored, byte[] salt, long plainLength, MemoryStream? came = null, string? because = null)

@@ -15,9 +15,9 @@ public sealed class SecureConnectionTests
         await bucket.PutAsync("plain", "Hello");
         foreach (var response in new[]
         {
-            await bucket.PutAsync("key", "Hello", EncryptionParts.Customer(1)), await bucket.GetAsync("plain", EncryptionParts.Customer(1)),
-            await bucket.CopyAsync("plain", "key", EncryptionParts.Source(1)), await bucket.CopyAsync("plain", "key", EncryptionParts.Customer(1)),
-            await bucket.SendAsync("POST", "key", "uploads", null, EncryptionParts.Customer(1)),
+            await bucket.PutAsync("key", "Hello", TestEncryption.Customer(1)), await bucket.GetAsync("plain", TestEncryption.Customer(1)),
+            await bucket.CopyAsync("plain", "key", TestEncryption.Source(1)), await bucket.CopyAsync("plain", "key", TestEncryption.Customer(1)),
+            await bucket.SendAsync("POST", "key", "uploads", null, TestEncryption.Customer(1)),
         })
         {
             EncryptedObjectTests.ShouldBeRefused(response, 400, "InvalidRequest", "must be made over a secure connection");

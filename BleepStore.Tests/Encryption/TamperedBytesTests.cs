@@ -17,13 +17,13 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     private const string Sse = "x-amz-server-side-encryption";
 
     // Large enough to be a file of its own whatever small blobs share.
-    private const int Length = (5 * SealedLayout.PlainFrameBytes) + 100;
+    private const int Length = (5 * EncryptedLayout.PlainFrameBytes) + 100;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
     [InlineData(0)]
-    [InlineData(3 * SealedLayout.FrameBytes)]
+    [InlineData(3 * EncryptedLayout.FrameBytes)]
     [InlineData(-1)]
     public async Task A_changed_byte_behind_a_right_checksum_never_comes_out(int position)
     {
@@ -53,12 +53,12 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     public async Task Bytes_of_another_object_of_the_same_length_are_not_taken_for_an_objects_own()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        await bucket.PutAsync("salary", TestBucket.Bytes(Length, 1), EncryptionParts.Customer(1));
-        await bucket.PutAsync("other", TestBucket.Bytes(Length, 2), EncryptionParts.Customer(1));
+        await bucket.PutAsync("salary", TestBucket.Bytes(Length, 1), TestEncryption.Customer(1));
+        await bucket.PutAsync("other", TestBucket.Bytes(Length, 2), TestEncryption.Customer(1));
         var other = await StoredAsync(await SegmentAsync(bucket, "other"));
         await RewriteAsync(await SegmentAsync(bucket, "salary"), _ => other);
-        (await bucket.GetAsync("salary", EncryptionParts.Customer(1))).Status.ShouldBe(500);
-        (await bucket.GetAsync("other", EncryptionParts.Customer(1))).Body.ShouldBe(TestBucket.Bytes(Length, 2));
+        (await bucket.GetAsync("salary", TestEncryption.Customer(1))).Status.ShouldBe(500);
+        (await bucket.GetAsync("other", TestEncryption.Customer(1))).Body.ShouldBe(TestBucket.Bytes(Length, 2));
         (await ScrubAsync()).ShouldBeEmpty("without the customer's key only checksums can be verified, and those are right");
         await bucket.DeleteAsync("salary");
         await bucket.CollectAsync();
@@ -71,13 +71,13 @@ public abstract class TamperedBytesTests(ApiHost fixture)
         foreach (var length in new[] { 1000, 100_000, Length })
         {
             var bytes = new byte[length];
-            foreach (var (key, headers) in new[] { ("c", EncryptionParts.Customer(1)), ("s", [(Sse, "AES256")]), ("k", new[] { (Sse, "aws:kms") }) })
+            foreach (var (key, headers) in new[] { ("c", TestEncryption.Customer(1)), ("s", [(Sse, "AES256")]), ("k", new[] { (Sse, "aws:kms") }) })
             {
                 (await bucket.PutAsync(key, bytes, headers)).Status.ShouldBe(200);
                 var segment = await SegmentAsync(bucket, key);
                 segment.Length.ShouldBe(length);
                 var stored = await StoredAsync(segment);
-                stored.Length.ShouldBe((int)SealedLayout.StoredLength(length));
+                stored.Length.ShouldBe((int)EncryptedLayout.StoredLength(length));
                 stored.Count(value => value == 0).ShouldBeLessThan(Math.Max(50, stored.Length / 100), "zeros would be zeros");
             }
         }
@@ -103,7 +103,7 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     private async Task<byte[]> StoredAsync(Segment segment)
     {
         await using var stream = await fixture.Host.Services.GetRequiredService<ObjectReader>()
-            .OpenStoredAsync(segment, 0, SealedLayout.StoredLength(segment.Length), Token);
+            .OpenStoredAsync(segment, 0, EncryptedLayout.StoredLength(segment.Length), Token);
         using var stored = new MemoryStream();
         await stream.CopyToAsync(stored, Token);
         return stored.ToArray();

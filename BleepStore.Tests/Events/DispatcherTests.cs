@@ -70,7 +70,7 @@ public sealed class DispatcherTests : IAsyncDisposable
         await using var running = Start();
         for (var i = 0; i < 50; i++)
             await PutAsync("key", i);
-        await Patience.UntilAsync(() => _sink.Tried > 5);
+        await TestTimeout.UntilAsync(() => _sink.Tried > 5);
         (await _store.CountEventsAsync(Token)).ShouldBe(new OutboxCounters(50, 0));
         isAway = false;
         await WaitForEmptyAsync();
@@ -95,8 +95,8 @@ public sealed class DispatcherTests : IAsyncDisposable
             };
             await PutAsync("slow", 1);
             await PutAsync("quick", 2);
-            await reached.Task.WaitAsync(Patience.Limit, Token);
-            await Patience.UntilAsync(() => _sink.Taken.Length == 1);
+            await reached.Task.WaitAsync(TestTimeout.Limit, Token);
+            await TestTimeout.UntilAsync(() => _sink.Taken.Length == 1);
         }
 
         (await _store.ReadOutboxAsync(0, 10, Token)).ShouldHaveSingleItem().Key.ShouldBe("slow");
@@ -147,14 +147,14 @@ public sealed class DispatcherTests : IAsyncDisposable
         await using var running = Start();
         if (onFull == FullOutbox.Block)
         {
-            await Patience.UntilAsync(() => running.Dispatcher.IsFull);
+            await TestTimeout.UntilAsync(() => running.Dispatcher.IsFull);
             (await _store.CountEventsAsync(Token)).Events.ShouldBe(5);
             _sink.Before = _ => Task.CompletedTask;
-            await Patience.UntilAsync(() => !running.Dispatcher.IsFull);
+            await TestTimeout.UntilAsync(() => !running.Dispatcher.IsFull);
             return;
         }
 
-        await Patience.UntilAsync(async () => (await _store.CountEventsAsync(Token)).Events == 3);
+        await TestTimeout.UntilAsync(async () => (await _store.CountEventsAsync(Token)).Events == 3);
         (await _store.ReadOutboxAsync(0, 10, Token)).Select(row => row.Key).ShouldBe(["2", "3", "4"]);
         (await _store.ListDeadLettersAsync(after: null, 10, Token)).Length.ShouldBe(letters);
         running.Dispatcher.IsFull.ShouldBeFalse();
@@ -188,7 +188,7 @@ public sealed class DispatcherTests : IAsyncDisposable
         (await _store.ExecuteAsync(new PutObject { Time = intent.Time, Bucket = "bucket", BucketId = _bucketId, Object = record, Event = intent }, Token)).IsDone.ShouldBeTrue();
     }
 
-    private Task WaitForEmptyAsync() => Patience.UntilAsync(async () => (await _store.CountEventsAsync(Token)).Events == 0);
+    private Task WaitForEmptyAsync() => TestTimeout.UntilAsync(async () => (await _store.CountEventsAsync(Token)).Events == 0);
 
     private Running Start() => new(new EventDispatcher(
         [new EventTarget("sink", _sink)],

@@ -27,7 +27,7 @@ public sealed class EventCommandTests : IAsyncDisposable
         using var s3 = server.CreateClient(server.AccessKey, server.SecretKey);
         await s3.PutBucketAsync("photos", Token);
         await PutAsync(s3, "a", "b");
-        await Patience.UntilAsync(async () => (await AskAsync(server, "show"))["dead_letters"]!.GetValue<long>() == 3);
+        await TestTimeout.UntilAsync(async () => (await AskAsync(server, "show"))["dead_letters"]!.GetValue<long>() == 3);
 
         var letters = (await AskAsync(server, "dead-letters"))["dead_letters"]!.AsArray();
         letters.Select(letter => $"{letter!["type"]} {letter["key"]} {letter["reason"]} {letter["target"]}").ShouldBe(
@@ -35,9 +35,9 @@ public sealed class EventCommandTests : IAsyncDisposable
         (await AskAsync(server, "drop", letters[0]!["letter"]!.GetValue<string>()))["taken"]!.GetValue<int>().ShouldBe(1);
         _sink.Before = _ => Task.CompletedTask;
         (await AskAsync(server, "redrive"))["taken"]!.GetValue<int>().ShouldBe(2);
-        await Patience.UntilAsync(() => _sink.Taken.Length == 2);
+        await TestTimeout.UntilAsync(() => _sink.Taken.Length == 2);
         _sink.Taken.Select(message => message.Subject).ShouldBe(["photos/a", "photos/b"], ignoreOrder: true);
-        await Patience.UntilAsync(async () => (await AskAsync(server, "show"))["pending"]!.GetValue<long>() == 0);
+        await TestTimeout.UntilAsync(async () => (await AskAsync(server, "show"))["pending"]!.GetValue<long>() == 0);
     }
 
     [Fact]
@@ -48,13 +48,13 @@ public sealed class EventCommandTests : IAsyncDisposable
         await s3.PutBucketAsync("photos", Token);
         await PutAsync(s3, "a", "b", "c");
         await s3.DeleteObjectAsync("photos", "b", Token);
-        await Patience.UntilAsync(() => _sink.Taken.Length == 5);
+        await TestTimeout.UntilAsync(() => _sink.Taken.Length == 5);
         var since = (await s3.ListObjectsV2Async(new ListObjectsV2Request { BucketName = "photos", Prefix = "c" }, Token)).S3Objects[0].LastModified!.Value;
 
         (await AskAsync(server, "replay", "photos", "--since", since.ToUniversalTime().AddDays(1).ToString("O", CultureInfo.InvariantCulture)))["taken"]!.GetValue<int>().ShouldBe(0);
         (await AskAsync(server, "replay", "photos", "--prefix", "c"))["taken"]!.GetValue<int>().ShouldBe(1);
         (await AskAsync(server, "replay", "photos"))["taken"]!.GetValue<int>().ShouldBe(2);
-        await Patience.UntilAsync(() => _sink.Taken.Length == 8);
+        await TestTimeout.UntilAsync(() => _sink.Taken.Length == 8);
         _sink.Taken.Skip(5).Select(message => message.Subject).Order(StringComparer.Ordinal).ShouldBe(["photos/a", "photos/c", "photos/c"]);
     }
 
@@ -73,7 +73,7 @@ public sealed class EventCommandTests : IAsyncDisposable
                 lock (seen)
                     seen.Add(line);
         }, Token);
-        await Patience.UntilAsync(async () =>
+        await TestTimeout.UntilAsync(async () =>
         {
             await PutAsync(s3, "a");
             lock (seen)
@@ -100,7 +100,7 @@ public sealed class EventCommandTests : IAsyncDisposable
     }
 
     private static Task<int> RunAsync(TestServer server, TextWriter output, params string[] arguments)
-        => CommandLineRun.RunAsync(["events", .. arguments, "--url", server.AdminEndpoint!.ToString()], new Dictionary<string, string>(), output, output);
+        => CommandLineApp.RunAsync(["events", .. arguments, "--url", server.AdminEndpoint!.ToString()], new Dictionary<string, string>(), output, output);
 
     private Task<TestServer> StartAsync()
     {

@@ -80,7 +80,7 @@ public sealed class EventKillTests(ITestOutputHelper output)
     };
 
     private async Task WaitForChangesAsync(int changes, List<Task> writers)
-        => await Patience.UntilAsync(() => writers.Find(writer => writer.IsFaulted)?.Exception is { } fault ? throw fault : Volatile.Read(ref _changes) >= changes);
+        => await TestTimeout.UntilAsync(() => writers.Find(writer => writer.IsFaulted)?.Exception is { } fault ? throw fault : Volatile.Read(ref _changes) >= changes);
 
     private async Task WriteAsync(CrashClient client, int writer, CancellationToken end)
     {
@@ -128,7 +128,7 @@ public sealed class EventKillTests(ITestOutputHelper output)
     {
         var missing = new HashSet<string>(_acknowledged.Keys, StringComparer.Ordinal);
         List<(string Id, string Key, string Sequencer, string RequestId)> events = [];
-        await Patience.UntilAsync(async () =>
+        await TestTimeout.UntilAsync(async () =>
         {
             events = [.. (await broker.ReadAsync("kill", Token)).Select(Read)];
             missing.ExceptWith(events.Select(each => each.RequestId));

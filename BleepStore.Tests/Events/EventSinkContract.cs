@@ -87,7 +87,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
 
         await WaitForMoreThanAsync(confirmed, 100);
         await broker.KillAsync();
-        (await failed.WaitAsync(Patience.Limit, Cancelled)).ShouldBeTrue();
+        (await failed.WaitAsync(TestTimeout.Limit, Cancelled)).ShouldBeTrue();
         await broker.RestartAsync(Cancelled);
         await WaitForMoreThanAsync(confirmed, confirmed.Count + 100);
         await enough.CancelAsync();
@@ -142,7 +142,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     private static async Task WaitForMoreThanAsync(ConcurrentQueue<string> confirmed, int count)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(TestTimeout.Limit);
         while (confirmed.Count <= count)
             await Task.Delay(10, limit.Token);
     }

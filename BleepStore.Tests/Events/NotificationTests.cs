@@ -68,7 +68,7 @@ public sealed class NotificationTests : IAsyncLifetime
         record.GetProperty("eventSource").GetString().ShouldBe("aws:s3");
         record.GetProperty("awsRegion").GetString().ShouldBe("us-east-1");
         record.GetProperty("eventName").GetString().ShouldBe("ObjectCreated:Put");
-        record.GetProperty("eventTime").GetDateTimeOffset().ShouldBe(TimeProvider.System.GetUtcNow(), Patience.Limit);
+        record.GetProperty("eventTime").GetDateTimeOffset().ShouldBe(TimeProvider.System.GetUtcNow(), TestTimeout.Limit);
         record.GetProperty("userIdentity").GetProperty("principalId").GetString().ShouldNotBeNullOrEmpty();
         record.GetProperty("requestParameters").GetProperty("sourceIPAddress").GetString().ShouldBe("127.0.0.1");
         record.GetProperty("responseElements").GetProperty("x-amz-request-id").GetString().ShouldBe(put.Header("x-amz-request-id")!);
@@ -103,7 +103,7 @@ public sealed class NotificationTests : IAsyncLifetime
         await _bucket.SetVersioningAsync("Enabled");
         await _bucket.DeleteAsync("b");
 
-        await Patience.UntilAsync(() => _queue.Taken.Length == 8);
+        await TestTimeout.UntilAsync(() => _queue.Taken.Length == 8);
         _queue.Taken.Where(message => message.Subject.EndsWith("/a", StringComparison.Ordinal)).Select(message => message.Type)
             .ShouldBe(["ObjectCreated:Put", "ObjectTagging:Put", "ObjectTagging:Delete", "ObjectRemoved:Delete"]);
         _queue.Taken.Where(message => message.Subject.EndsWith("/b", StringComparison.Ordinal)).Select(message => message.Type)
@@ -122,8 +122,8 @@ public sealed class NotificationTests : IAsyncLifetime
         await _bucket.PutAsync("old", "text");
         const string Rules = "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Filter><Prefix/></Filter><Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>";
         (await _bucket.PutDocumentAsync("lifecycle", Rules)).Status.ShouldBe(200);
-        var work = _host.Services.GetRequiredService<LifecycleWork>();
-        await Patience.UntilAsync(async () =>
+        var work = _host.Services.GetRequiredService<LifecycleWorker>();
+        await TestTimeout.UntilAsync(async () =>
         {
             await work.RunBatchAsync(Token);
             return _queue.Taken.Length == 2;
@@ -144,7 +144,7 @@ public sealed class NotificationTests : IAsyncLifetime
         await _bucket.DeleteAsync("a");
         (await _bucket.SendAsync(_bucket.Request("DELETE"))).Status.ShouldBe(204);
 
-        await Patience.UntilAsync(() => _all.Taken.Length == 7);
+        await TestTimeout.UntilAsync(() => _all.Taken.Length == 7);
         _all.Taken.Select(message => message.Type).Order(StringComparer.Ordinal).ShouldBe(
             ["bucket.created", "bucket.deleted", "multipart.aborted", "multipart.created", "object.created", "object.deleted", "part.uploaded"]);
         var put = Parse(_all.Taken.Single(message => message.Type == "object.created"));
@@ -166,7 +166,7 @@ public sealed class NotificationTests : IAsyncLifetime
 
         (await _bucket.SendAsync("PUT", null, "notification", document, ("x-amz-skip-destination-validation", "true"))).Status.ShouldBe(200);
         (await _bucket.PutAsync("a", "text")).Status.ShouldBe(200);
-        await Patience.UntilAsync(() => _all.Taken.Any(message => message.Type == "object.created"));
+        await TestTimeout.UntilAsync(() => _all.Taken.Any(message => message.Type == "object.created"));
         (await _host.Metadata.ListDeadLettersAsync(after: null, 10, Token)).ShouldBeEmpty("who is not there is not told");
     }
 
@@ -182,7 +182,7 @@ public sealed class NotificationTests : IAsyncLifetime
         (await _bucket.PutAsync("b", "text")).ShouldRefuse(503, "SlowDown");
         (await _bucket.GetAsync("a")).Status.ShouldBe(200);
         _all.Before = _ => Task.CompletedTask;
-        await Patience.UntilAsync(async () => (await _bucket.PutAsync("b", "text")).Status == 200);
+        await TestTimeout.UntilAsync(async () => (await _bucket.PutAsync("b", "text")).Status == 200);
     }
 
     private static JsonElement Parse(EventMessage message) => JsonDocument.Parse(message.Body).RootElement;
@@ -201,7 +201,7 @@ public sealed class NotificationTests : IAsyncLifetime
 
     private async Task<(JsonElement First, JsonElement Second)> TakeAsync()
     {
-        await Patience.UntilAsync(() => _queue.Taken.Length >= 2);
+        await TestTimeout.UntilAsync(() => _queue.Taken.Length >= 2);
         _queue.Taken.Length.ShouldBe(2);
         return (Parse(_queue.Taken[0]), Parse(_queue.Taken[1]));
     }

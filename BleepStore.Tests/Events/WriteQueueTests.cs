@@ -30,7 +30,7 @@ public sealed class WriteQueueTests
         var tasks = TasksOf(client);
         (await PutAsync(client, "a", length)).HttpStatusCode.ShouldBe(HttpStatusCode.Accepted);
         var task = tasks.ShouldHaveSingleItem();
-        await Patience.UntilAsync(async () => (await Queue(host).FindAsync(task, Token))!.Status == WriteStatus.Done);
+        await TestTimeout.UntilAsync(async () => (await Queue(host).FindAsync(task, Token))!.Status == WriteStatus.Done);
 
         using var got = await client.GetObjectAsync(Bucket, "a", Token);
         using var bytes = new MemoryStream();
@@ -114,7 +114,7 @@ public sealed class WriteQueueTests
         }
 
         for (var start = 0; start < 2; start++)
-            await WriteQueue.RunLeftAsync(host.Metadata, TimeProvider.System, Token);
+            await WriteQueue.RecoverAsync(host.Metadata, TimeProvider.System, Token);
 
         (await host.Metadata.FindObjectAsync(bucket.BucketId, "a", Token))!.ETag.ShouldBe(new string('3', 32));
         (await host.Metadata.CountAsync(bucket.BucketId, Token)).Objects.ShouldBe(1);

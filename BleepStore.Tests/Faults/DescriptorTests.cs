@@ -25,7 +25,7 @@ public sealed class DescriptorTests(ITestOutputHelper output)
 
         using var directory = new TemporaryDirectory();
         var server = await WriteLimitedServerAsync(directory.Path);
-        await using var bed = await FaultBed.StartAsync(Path.Combine(directory.Path, "data"), new Dictionary<string, string?>(), Token, server);
+        await using var bed = await FaultFixture.StartAsync(Path.Combine(directory.Path, "data"), new Dictionary<string, string?>(), Token, server);
 
         // What is connected stays so, and is served while the rush lasts: one connection each, so that none is opened then.
         var clients = Enumerable.Range(0, Clients).Select(_ => new CrashClient(connections: 1) { Endpoint = bed.Server.S3Url }).ToList();
@@ -51,14 +51,14 @@ public sealed class DescriptorTests(ITestOutputHelper output)
         await bed.AuditAsync(Token);
     }
 
-    private static Task PutAndReadAsync(FaultBed bed, List<CrashClient> clients, string name) => Task.WhenAll(clients.Select(async (client, number) =>
+    private static Task PutAndReadAsync(FaultFixture bed, List<CrashClient> clients, string name) => Task.WhenAll(clients.Select(async (client, number) =>
     {
         var key = $"{name}-{number}";
         (await bed.TryPutAsync(client, key, 70_000 + number, Token)).ShouldBeTrue(key);
-        (await client.GetAsync(key, Token)).ShouldBe(FaultBed.BodyOf(key, 70_000 + number));
+        (await client.GetAsync(key, Token)).ShouldBe(FaultFixture.BodyOf(key, 70_000 + number));
     }));
 
-    private static int DescriptorsOf(FaultBed bed)
+    private static int DescriptorsOf(FaultFixture bed)
         => Directory.GetFiles(string.Create(CultureInfo.InvariantCulture, $"/proc/{bed.Server.Id}/fd")).Length;
 
     // The limit must be set before the server begins, which takes over this process.
@@ -91,7 +91,7 @@ public sealed class DescriptorTests(ITestOutputHelper output)
     private static async Task ConnectsAgainAsync(CrashClient client)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(TestTimeout.Limit);
         using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         while (true)
         {

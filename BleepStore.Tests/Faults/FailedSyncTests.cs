@@ -19,7 +19,7 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var faults = await FaultLibrary.CompileAsync(Token);
-        await using var bed = await FaultBed.StartAsync(directory.Path, faults.Environment, Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
         for (var i = 0; i < 20; i++)
         {
             (await bed.TryPutAsync($"before-{i}", i * 7_000, Token)).ShouldBeTrue();
@@ -29,7 +29,7 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
         var unknown = Enumerable.Range(0, 8).Select(i => $"during-{i}").ToList();
         var answered = await Task.WhenAll(unknown.Select(key => IsStoredAsync(bed, key, length)));
 
-        (await bed.Server.WaitForExitAsync(Patience.Limit, Token)).ShouldBe(ExitCodes.DurabilityLost, what);
+        (await bed.Server.WaitForExitAsync(TestTimeout.Limit, Token)).ShouldBe(ExitCodes.DurabilityLost, what);
         answered.ShouldAllBe(stored => !stored);
         output.WriteLine(string.Join('\n', bed.Server.Log.StandardError));
         bed.Server.Log.StandardError.ShouldHaveSingleItem().ShouldStartWith("BleepStore is exiting: ");
@@ -41,11 +41,11 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
         await bed.AuditAsync(Token);
     }
 
-    private static async Task<bool> IsStoredAsync(FaultBed bed, string key, int length)
+    private static async Task<bool> IsStoredAsync(FaultFixture bed, string key, int length)
     {
         try
         {
-            return (int)(await bed.Client.PutAsync(key, FaultBed.BodyOf(key, length), Token)).Status == 200;
+            return (int)(await bed.Client.PutAsync(key, FaultFixture.BodyOf(key, length), Token)).Status == 200;
         }
         catch (OutcomeUnknownException)
         {

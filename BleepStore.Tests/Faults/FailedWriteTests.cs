@@ -19,7 +19,7 @@ public sealed class FailedWriteTests
     {
         using var directory = new TemporaryDirectory();
         using var faults = await FaultLibrary.CompileAsync(Token);
-        await using var bed = await FaultBed.StartAsync(directory.Path, faults.Environment, Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
         (await bed.TryPutAsync("before", 300_000, Token)).ShouldBeTrue();
         var upload = await BeginUploadAsync(bed);
 
@@ -30,7 +30,7 @@ public sealed class FailedWriteTests
         }
 
         (await bed.TryPutAsync("before", 5000, HttpStatusCode.InternalServerError, "InternalError", Token)).ShouldBeFalse();
-        FaultBed.ShouldBeError(await UploadPartAsync(bed, upload), HttpStatusCode.InternalServerError, "InternalError");
+        FaultFixture.ShouldBeError(await UploadPartAsync(bed, upload), HttpStatusCode.InternalServerError, "InternalError");
         bed.NothingIsHalfWritten();
         await bed.VerifyAsync(Token);
         (await bed.TryPutAsync("empty", 0, Token)).ShouldBeTrue();
@@ -48,13 +48,13 @@ public sealed class FailedWriteTests
     {
         using var directory = new TemporaryDirectory();
         using var faults = await FaultLibrary.CompileAsync(Token);
-        await using var bed = await FaultBed.StartAsync(directory.Path, faults.Environment, Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
         (await bed.TryPutAsync("small", 5000, Token)).ShouldBeTrue();
         (await bed.TryPutAsync("large", 3_000_000, Token)).ShouldBeTrue();
 
         faults.Fail("read", "/objects/");
-        FaultBed.ShouldBeError(await bed.Client.SendAsync("GET", "/crash/small", [], Token), HttpStatusCode.InternalServerError, "InternalError");
-        FaultBed.ShouldBeError(await bed.Client.SendAsync("GET", "/crash/large", [], Token), HttpStatusCode.InternalServerError, "InternalError");
+        FaultFixture.ShouldBeError(await bed.Client.SendAsync("GET", "/crash/small", [], Token), HttpStatusCode.InternalServerError, "InternalError");
+        FaultFixture.ShouldBeError(await bed.Client.SendAsync("GET", "/crash/large", [], Token), HttpStatusCode.InternalServerError, "InternalError");
 
         faults.Heal("read");
         await bed.VerifyAsync(Token);
@@ -67,7 +67,7 @@ public sealed class FailedWriteTests
     {
         using var directory = new TemporaryDirectory();
         using var faults = await FaultLibrary.CompileAsync(Token);
-        await using var bed = await FaultBed.StartAsync(directory.Path, faults.Environment, Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
         (await bed.TryPutAsync("gone", 300_000, Token)).ShouldBeTrue();
         var stuck = BlobsOf(bed).Single();
         (await bed.TryPutAsync("gone-too", 300_000, Token)).ShouldBeTrue();
@@ -87,7 +87,7 @@ public sealed class FailedWriteTests
     {
         using var directory = new TemporaryDirectory();
         using var faults = await FaultLibrary.CompileAsync(Token);
-        await using var bed = await FaultBed.StartAsync(directory.Path, faults.Environment, Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
         (await bed.TryPutAsync("gone", 70_000, Token)).ShouldBeTrue();
         (await bed.TryPutAsync("stays", 70_000, Token)).ShouldBeTrue();
         var pack = Directory.GetFiles(Path.Combine(bed.Objects, "packs"), "*.pack").ShouldHaveSingleItem();
@@ -111,13 +111,13 @@ public sealed class FailedWriteTests
         return bytes.AsSpan().Count("BleepDel"u8);
     }
 
-    private static string[] BlobsOf(FaultBed bed)
+    private static string[] BlobsOf(FaultFixture bed)
         => [.. Directory.EnumerateFiles(bed.Objects, "*", SearchOption.AllDirectories).Where(file => Path.GetFileName(file).Length == 32)];
 
     private static async Task BecomesAsync(Func<bool> condition, string what)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(TestTimeout.Limit);
         using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         while (!condition())
         {
@@ -132,12 +132,12 @@ public sealed class FailedWriteTests
         }
     }
 
-    private static async Task<string> BeginUploadAsync(FaultBed bed)
+    private static async Task<string> BeginUploadAsync(FaultFixture bed)
     {
         var answer = (await bed.Client.SendAsync("POST", "/crash/parts?uploads", [], Token)).Expect(HttpStatusCode.OK);
         return XDocument.Parse(Encoding.UTF8.GetString(answer.Body)).Descendants().Single(element => element.Name.LocalName == "UploadId").Value;
     }
 
-    private static Task<CrashAnswer> UploadPartAsync(FaultBed bed, string upload)
-        => bed.Client.SendAsync("PUT", $"/crash/parts?partNumber=1&uploadId={upload}", FaultBed.BodyOf("part", 1_000_000), Token);
+    private static Task<CrashResponse> UploadPartAsync(FaultFixture bed, string upload)
+        => bed.Client.SendAsync("PUT", $"/crash/parts?partNumber=1&uploadId={upload}", FaultFixture.BodyOf("part", 1_000_000), Token);
 }

@@ -28,7 +28,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
             disk.FreeBytes.ShouldBeInRange((minFreeMiB - 1) * (long)MiB, (minFreeMiB + 1) * (long)MiB);
         }
 
-        FaultBed.ShouldBeError(await UploadPartAsync(bed, upload, 8 * MiB), HttpStatusCode.InsufficientStorage, "InsufficientStorage");
+        FaultFixture.ShouldBeError(await UploadPartAsync(bed, upload, 8 * MiB), HttpStatusCode.InsufficientStorage, "InsufficientStorage");
         bed.NothingIsHalfWritten();
         await bed.VerifyAsync(Token);
 
@@ -109,15 +109,15 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         await bed.AuditAsync(Token);
     }
 
-    private static Task<FaultBed> StartAsync(SmallFileSystem disk, int minFreeMiB)
-        => FaultBed.StartAsync(disk.Path, new Dictionary<string, string?> { ["BLEEPSTORE__STORAGE__MIN_FREE"] = $"{minFreeMiB}MiB" }, Token);
+    private static Task<FaultFixture> StartAsync(SmallFileSystem disk, int minFreeMiB)
+        => FaultFixture.StartAsync(disk.Path, new Dictionary<string, string?> { ["BLEEPSTORE__STORAGE__MIN_FREE"] = $"{minFreeMiB}MiB" }, Token);
 
     // The room of a reserve that was given up is for deletes; whoever else writes to the disk comes to its last byte only where it stands.
-    private static void FillBesideTheReserve(SmallFileSystem disk, FaultBed bed)
+    private static void FillBesideTheReserve(SmallFileSystem disk, FaultFixture bed)
         => disk.Fill(leaveBytes: File.Exists(bed.Reserve) ? 0 : Math.Min(disk.FreeBytes, 64 * MiB));
 
     // Ever smaller objects, several at once, until not even one byte is taken.
-    private static async Task FillAsync(FaultBed bed)
+    private static async Task FillAsync(FaultFixture bed)
     {
         foreach (var size in Sizes)
         {
@@ -132,12 +132,12 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<string> BeginUploadAsync(FaultBed bed)
+    private static async Task<string> BeginUploadAsync(FaultFixture bed)
     {
         var answer = (await bed.Client.SendAsync("POST", "/crash/parts?uploads", [], Token)).Expect(HttpStatusCode.OK);
         return XDocument.Parse(Encoding.UTF8.GetString(answer.Body)).Descendants().Single(element => element.Name.LocalName == "UploadId").Value;
     }
 
-    private static Task<Crash.CrashAnswer> UploadPartAsync(FaultBed bed, string upload, int length)
-        => bed.Client.SendAsync("PUT", $"/crash/parts?partNumber=1&uploadId={upload}", FaultBed.BodyOf("part", length), Token);
+    private static Task<Crash.CrashResponse> UploadPartAsync(FaultFixture bed, string upload, int length)
+        => bed.Client.SendAsync("PUT", $"/crash/parts?partNumber=1&uploadId={upload}", FaultFixture.BodyOf("part", length), Token);
 }

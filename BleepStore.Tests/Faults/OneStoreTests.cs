@@ -16,7 +16,7 @@ public sealed class OneStoreTests
     public async Task A_second_process_on_a_store_ends_and_names_the_holder(string metadata, string objects)
     {
         using var directory = new TemporaryDirectory();
-        await using var bed = await FaultBed.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
         (await bed.TryPutAsync("key", 70_000, Token)).ShouldBeTrue();
         for (var attempt = 0; attempt < 2; attempt++)
         {
@@ -33,10 +33,10 @@ public sealed class OneStoreTests
     {
         using var one = new TemporaryDirectory();
         using var other = new TemporaryDirectory();
-        await using var bed = await FaultBed.StartAsync(one.Path, new Dictionary<string, string?>(), Token);
+        await using var bed = await FaultFixture.StartAsync(one.Path, new Dictionary<string, string?>(), Token);
         (await bed.TryPutAsync("key", 70_000, Token)).ShouldBeTrue();
         await bed.Server.KillAsync(Token);
-        await using (var second = await FaultBed.StartAsync(other.Path, new Dictionary<string, string?>(), Token))
+        await using (var second = await FaultFixture.StartAsync(other.Path, new Dictionary<string, string?>(), Token))
         {
             await second.Server.KillAsync(Token);
         }
@@ -53,7 +53,7 @@ public sealed class OneStoreTests
     public async Task Restored_metadata_starts_says_so_and_no_start_after_it_sweeps_what_it_does_not_know()
     {
         using var directory = new TemporaryDirectory();
-        await using var bed = await FaultBed.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
         (await bed.TryPutAsync("old", 300_000, Token)).ShouldBeTrue();
         await bed.Server.KillAsync(Token);
         var metadata = Path.GetDirectoryName(bed.MetadataPath)!;
@@ -61,10 +61,10 @@ public sealed class OneStoreTests
         Copy(metadata, backup);
         await bed.RestartAsync(Token);
         // Of the boot that the backup knows, and of one that it does not.
-        (await bed.Client.PutAsync("new", FaultBed.BodyOf("new", 300_000), Token)).Expect(System.Net.HttpStatusCode.OK);
+        (await bed.Client.PutAsync("new", FaultFixture.BodyOf("new", 300_000), Token)).Expect(System.Net.HttpStatusCode.OK);
         await bed.Server.KillAsync(Token);
         await bed.RestartAsync(Token);
-        (await bed.Client.PutAsync("newer", FaultBed.BodyOf("newer", 300_000), Token)).Expect(System.Net.HttpStatusCode.OK);
+        (await bed.Client.PutAsync("newer", FaultFixture.BodyOf("newer", 300_000), Token)).Expect(System.Net.HttpStatusCode.OK);
         await bed.Server.KillAsync(Token);
         var blobs = BlobsOf(bed);
         blobs.Count.ShouldBe(3);
@@ -97,11 +97,11 @@ public sealed class OneStoreTests
                 ["BLEEPSTORE__STORAGE__MIN_FREE"] = "0",
             },
         });
-        (await server.WaitForExitAsync(Patience.Limit, Token)).ShouldBe(ExitCodes.StoreUnavailable);
+        (await server.WaitForExitAsync(TestTimeout.Limit, Token)).ShouldBe(ExitCodes.StoreUnavailable);
         server.Log.StandardError.ShouldHaveSingleItem().ShouldContain(names);
     }
 
-    private static List<string> BlobsOf(FaultBed bed)
+    private static List<string> BlobsOf(FaultFixture bed)
         => [.. Directory.EnumerateFiles(bed.Objects, "*", SearchOption.AllDirectories)
             .Where(file => Path.GetFileName(file).Length == 32).Order(StringComparer.Ordinal)];
 
@@ -116,7 +116,7 @@ public sealed class OneStoreTests
     private static async Task LogsAsync(ServerProcess server, string text, int after = 0)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(TestTimeout.Limit);
         using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         while (!server.Log.Lines.Skip(after).Any(line => line.Contains(text, StringComparison.Ordinal)))
         {

@@ -3,7 +3,7 @@ using BleepStore.Storage;
 namespace BleepStore.Tests.Figures;
 
 /// <summary>A body of any length whose bytes are made as they are read, the same for every reader.</summary>
-internal sealed class GeneratedBody(long length) : ForwardStream
+internal sealed class GeneratedBody(long length) : ReadOnlyStream
 {
     private long _position;
 

@@ -44,7 +44,7 @@ public sealed class SizeTests(ITestOutputHelper output)
     private async Task TransferAsync(long length, long mostAdded)
     {
         using var directory = new TemporaryDirectory();
-        await using var bed = await FaultBed.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
         await PutAndGetAsync(bed, "warm", 8 * MiB);
         ProcessMemory.ForgetPeak(bed.Server.Id);
         var before = ProcessMemory.Resident(bed.Server.Id);
@@ -58,14 +58,14 @@ public sealed class SizeTests(ITestOutputHelper output)
     private async Task StartWithGarbageAsync(int entries)
     {
         using var directory = new TemporaryDirectory();
-        await using var bed = await FaultBed.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
         await bed.Server.StopAsync(Token);
         var metadata = Path.GetDirectoryName(bed.MetadataPath)!;
         await bed.RestartAsync(Token);
         await bed.Server.StopAsync(Token);
         var without = bed.Server.ReadyAfter;
-        await OfflineStore.AddObjectsAsync(metadata, entries, Token);
-        await OfflineStore.DeleteObjectsAsync(metadata, entries, Token);
+        await SeededStore.AddObjectsAsync(metadata, entries, Token);
+        await SeededStore.DeleteObjectsAsync(metadata, entries, Token);
 
         // It dies while it collects, at the latest near the end: a server that is ready only when the garbage is gone never is.
         var nearTheEnd = string.Create(CultureInfo.InvariantCulture, $"collect.deleted:{entries / MostRowsAtATime}");
@@ -74,7 +74,7 @@ public sealed class SizeTests(ITestOutputHelper output)
         var ready = bed.Server.ReadyAfter;
         await bed.Server.KillAsync(Token);
 
-        var left = await OfflineStore.CountGarbageAsync(metadata, entries + 1, Token);
+        var left = await SeededStore.CountGarbageAsync(metadata, entries + 1, Token);
         Say($"ready after {without.TotalMilliseconds:F0} ms without, {ready.TotalMilliseconds:F0} ms with {entries} entries, of which {left} were left then");
         left.ShouldBeGreaterThan(0, "the server was ready before the garbage was gone");
     }
@@ -82,9 +82,9 @@ public sealed class SizeTests(ITestOutputHelper output)
     private async Task ListAsync(int keys)
     {
         using var directory = new TemporaryDirectory();
-        await using var bed = await FaultBed.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
+        await using var bed = await FaultFixture.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
         await bed.Server.StopAsync(Token);
-        await OfflineStore.AddObjectsAsync(Path.GetDirectoryName(bed.MetadataPath)!, keys, Token);
+        await SeededStore.AddObjectsAsync(Path.GetDirectoryName(bed.MetadataPath)!, keys, Token);
         await bed.RestartAsync(Token);
         var places = new[] { -1, (keys / 2) - 1, keys - 1001 };
         var times = places.Select(_ => new List<TimeSpan>()).ToList();
@@ -101,19 +101,19 @@ public sealed class SizeTests(ITestOutputHelper output)
         (medians.Max() / medians.Min()).ShouldBeLessThan(PageFactor);
     }
 
-    private static async Task<TimeSpan> PageAsync(FaultBed bed, int after)
+    private static async Task<TimeSpan> PageAsync(FaultFixture bed, int after)
     {
-        var marker = after < 0 ? "" : "&start-after=" + OfflineStore.KeyOf(after);
+        var marker = after < 0 ? "" : "&start-after=" + SeededStore.KeyOf(after);
         var started = Stopwatch.GetTimestamp();
         var page = (await bed.Client.SendAsync("GET", $"/crash?list-type=2&max-keys=1000{marker}", [], Token)).Expect(HttpStatusCode.OK);
         var took = Stopwatch.GetElapsedTime(started);
         var text = Encoding.UTF8.GetString(page.Body);
         text.ShouldContain("<KeyCount>1000</KeyCount>");
-        text.ShouldContain($"<Key>{OfflineStore.KeyOf(after + 1)}</Key>");
+        text.ShouldContain($"<Key>{SeededStore.KeyOf(after + 1)}</Key>");
         return took;
     }
 
-    private static async Task<(TimeSpan Up, TimeSpan Down)> PutAndGetAsync(FaultBed bed, string key, long length)
+    private static async Task<(TimeSpan Up, TimeSpan Down)> PutAndGetAsync(FaultFixture bed, string key, long length)
     {
         using var http = new HttpClient { Timeout = TimeSpan.FromMinutes(20) };
         var started = Stopwatch.GetTimestamp();
@@ -139,7 +139,7 @@ public sealed class SizeTests(ITestOutputHelper output)
         return (up, Stopwatch.GetElapsedTime(started));
     }
 
-    private static Uri Presign(FaultBed bed, string method, string key)
+    private static Uri Presign(FaultFixture bed, string method, string key)
     {
         var request = new TestRequest(method, "/crash/" + key, bed.Server.S3Url.Authority);
         new TestSigner(ServerProcess.AccessKey, ServerProcess.SecretKey).Presign(request, TimeProvider.System.GetUtcNow());

@@ -41,7 +41,7 @@ internal sealed class FormatFixture : IDisposable
     {
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
-        var exitCode = await CommandLineRun.RunAsync(arguments, settings.ToDictionary(pair => pair.Key, pair => pair.Value!), output, errors);
+        var exitCode = await CommandLineApp.RunAsync(arguments, settings.ToDictionary(pair => pair.Key, pair => pair.Value!), output, errors);
         exitCode.ShouldBe(ExitCodes.Success, output.ToString() + errors);
     }
 

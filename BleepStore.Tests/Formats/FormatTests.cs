@@ -67,7 +67,7 @@ public sealed class FormatTests
     public async Task A_PostgreSQL_store_opens_intact(string name)
     {
         using var fixture = new FormatFixture(name);
-        var connectionString = (await SharedDatabases.GetPostgresAsync()).ConnectionString;
+        var connectionString = (await SharedServers.GetPostgresAsync()).ConnectionString;
         var rootKey = new string('a', 64);
         var schema = SharedEngines.NewName("format");
         var dump = await File.ReadAllTextAsync(fixture.Join("dump.sql"), Token);
@@ -92,7 +92,7 @@ public sealed class FormatTests
     [MemberData(nameof(Fixtures), "cluster-")]
     public async Task A_cluster_opens_intact_on_every_node(string name)
     {
-        ThreeMachines.RequireEtcd();
+        ThreeNodeCluster.RequireEtcd();
         using var fixture = new FormatFixture(name);
         await using var first = LaunchNode(fixture, "n0");
         await using var second = LaunchNode(fixture, "n1");

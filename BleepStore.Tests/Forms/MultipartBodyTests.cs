@@ -28,7 +28,7 @@ public sealed class MultipartBodyTests
 
             bytes.AddRange(Encoding.ASCII.GetBytes($"--{Boundary}--\r\nepilogue"));
             var pieces = new Random(round);
-            using var framing = new PlainFraming(new PiecemealStream([.. bytes], () => pieces.Next(1, 9)));
+            using var framing = new PlainFraming(new FragmentedStream([.. bytes], () => pieces.Next(1, 9)));
             var body = new MultipartBody(framing, Boundary);
             var read = new List<(string Name, byte[] Value)>();
             while (await body.NextPartAsync(TestContext.Current.CancellationToken) is { } head)
@@ -50,8 +50,8 @@ public sealed class MultipartBodyTests
         using var framing = new PlainFraming(new MemoryStream(Encoding.ASCII.GetBytes(
             $"--{Boundary}\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n{new string('a', 200_000)}\r\n--{Boundary}  \r\ncontent-disposition:form-data;name=b;filename=c\r\n\r\n1\r\n--{Boundary}--")));
         var body = new MultipartBody(framing, Boundary);
-        (await body.NextPartAsync(TestContext.Current.CancellationToken)).ShouldBe(new FormPartHead("a", FileName: null));
-        (await body.NextPartAsync(TestContext.Current.CancellationToken)).ShouldBe(new FormPartHead("b", "c"));
+        (await body.NextPartAsync(TestContext.Current.CancellationToken)).ShouldBe(new FormPartHeaders("a", FileName: null));
+        (await body.NextPartAsync(TestContext.Current.CancellationToken)).ShouldBe(new FormPartHeaders("b", "c"));
         (await ReadAsync(body, 100)).ShouldBe("1"u8.ToArray());
         (await body.NextPartAsync(TestContext.Current.CancellationToken)).ShouldBeNull();
         (await body.NextPartAsync(TestContext.Current.CancellationToken)).ShouldBeNull();
@@ -66,7 +66,7 @@ public sealed class MultipartBodyTests
     [InlineData("form-data; name=\"a\"; filename=\"x\"; filename*=UTF-8''%C3%BC%20b", "a", "ü b")]
     [InlineData("form-data; name=\"ü\"", "ü", null)]
     public void A_head_names_field_and_file(string disposition, string name, string? fileName)
-        => FormPartHead.Parse(Encoding.UTF8.GetBytes($"Content-Type: a/b\r\nContent-Disposition: {disposition}")).ShouldBe(new FormPartHead(name, fileName));
+        => FormPartHeaders.Parse(Encoding.UTF8.GetBytes($"Content-Type: a/b\r\nContent-Disposition: {disposition}")).ShouldBe(new FormPartHeaders(name, fileName));
 
     [Theory]
     [InlineData("form-data; name=\"a\"; filename*=latin1''a")]
@@ -76,11 +76,11 @@ public sealed class MultipartBodyTests
     [InlineData("form-data; filename=\"a\"")]
     [InlineData("form-data, name=a")]
     public void A_head_without_a_clear_name_is_refused(string disposition)
-        => Should.Throw<S3Exception>(() => FormPartHead.Parse(Encoding.UTF8.GetBytes("Content-Disposition: " + disposition))).Error.Code.ShouldBe("MalformedPOSTRequest");
+        => Should.Throw<S3Exception>(() => FormPartHeaders.Parse(Encoding.UTF8.GetBytes("Content-Disposition: " + disposition))).Error.Code.ShouldBe("MalformedPOSTRequest");
 
     [Fact]
     public void A_head_that_is_no_text_is_refused()
-        => Should.Throw<S3Exception>(() => FormPartHead.Parse([.. "Content-Disposition: form-data; name="u8, 0xFF])).Error.Code.ShouldBe("MalformedPOSTRequest");
+        => Should.Throw<S3Exception>(() => FormPartHeaders.Parse([.. "Content-Disposition: form-data; name="u8, 0xFF])).Error.Code.ShouldBe("MalformedPOSTRequest");
 
     [Fact]
     public async Task A_head_without_an_end_is_refused_before_it_fills_memory()

@@ -42,7 +42,7 @@ public sealed class StatefulFuzzTests(ITestOutputHelper output)
             foreach (var step in i % CompareEvery == CompareEvery - 1 ? steps.CompareAll() : [steps.Next()])
             {
                 var spoiled = sender.Spoil(step);
-                var response = await sender.SendAsync(spoiled, TestContext.Current.CancellationToken).WaitAsync(Patience.Limit, TestContext.Current.CancellationToken);
+                var response = await sender.SendAsync(spoiled, TestContext.Current.CancellationToken).WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken);
                 history.Enqueue($"{spoiled.Caller?.AccessKey ?? "anonymous"} {spoiled.Operation} {spoiled.Request.Method} {spoiled.Request.Target.Split("X-Amz-Algorithm")[0]} => {response.Status}");
                 if (history.Count > 40)
                 {

@@ -165,7 +165,7 @@ public sealed class BleepStoreServerTests
 
         await slow.GetStream().WriteAsync(bytes.AsMemory(bytes.Length - 3), Token);
         (await ReadAsync(slow.GetStream())).ShouldStartWith("HTTP/1.1 200");
-        await stopping.WaitAsync(Patience.Limit, Token);
+        await stopping.WaitAsync(TestTimeout.Limit, Token);
     }
 
     [Fact]
@@ -182,7 +182,7 @@ public sealed class BleepStoreServerTests
         await slow.ConnectAsync(server.Endpoint.Host, server.Endpoint.Port, Token);
         await slow.GetStream().WriteAsync(bytes.AsMemory(0, bytes.Length - 3), Token);
         await UntilAsync(() => drain.InFlight == 1, "the request to be in flight");
-        await server.StopAsync(Token).WaitAsync(Patience.Limit, Token);
+        await server.StopAsync(Token).WaitAsync(TestTimeout.Limit, Token);
     }
 
     [Fact]
@@ -256,7 +256,7 @@ public sealed class BleepStoreServerTests
     private static async Task UntilAsync(Func<bool> condition, string what)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        timeout.CancelAfter(Patience.Limit);
+        timeout.CancelAfter(TestTimeout.Limit);
         while (!condition())
         {
             timeout.IsCancellationRequested.ShouldBeFalse($"Waited in vain for {what}.");

@@ -12,10 +12,10 @@ public sealed class DescriptorLimitTests
     [InlineData("256", 1, 16L)]
     [InlineData("unlimited", 1, null)]
     public void The_limit_of_open_files_bounds_connections_by_the_requests_they_carry(string soft, int requestsEach, long? connections)
-        => DescriptorLimit.ConnectionsOf(
+        => DescriptorLimit.ComputeMaxConnections(
             $"Limit                     Soft Limit           Hard Limit           Units\nMax open files            {soft}              {soft}              files\n", requestsEach)
             .ShouldBe(connections);
 
     [Fact]
-    public void A_text_without_the_limit_sets_no_bound() => DescriptorLimit.ConnectionsOf("", requestsEach: 1).ShouldBeNull();
+    public void A_text_without_the_limit_sets_no_bound() => DescriptorLimit.ComputeMaxConnections("", requestsPerConnection: 1).ShouldBeNull();
 }

@@ -11,7 +11,7 @@ namespace BleepStore.Tests.Hosting;
 
 /// <summary>HTTP/2 streams that are opened and reset at once, thousands on one connection: https://www.cve.org/CVERecord?id=CVE-2023-44487</summary>
 /// <remarks>Alone, because it watches the memory of the whole process.</remarks>
-[Collection(nameof(Alone))]
+[Collection(nameof(NonParallel))]
 public sealed class RapidResetTests : IAsyncLifetime
 {
     private const int Streams = 20_000;
@@ -72,7 +72,7 @@ public sealed class RapidResetTests : IAsyncLifetime
         // The server takes it all, or ends the connection.
         if (await flooding < Streams)
         {
-            await reading.WaitAsync(Patience.Limit, Token);
+            await reading.WaitAsync(TestTimeout.Limit, Token);
         }
 
         (GC.GetTotalMemory(forceFullCollection: true) - before).ShouldBeLessThan(64 << 20);
@@ -128,7 +128,7 @@ public sealed class RapidResetTests : IAsyncLifetime
     {
         using var handler = new SocketsHttpHandler { UseProxy = false };
         handler.SslOptions.RemoteCertificateValidationCallback = IsOurs;
-        using var client = new HttpClient(handler) { Timeout = Patience.Limit };
+        using var client = new HttpClient(handler) { Timeout = TestTimeout.Limit };
         using var answer = await client.GetAsync(_server.Endpoint, Token);
         return answer.StatusCode;
     }

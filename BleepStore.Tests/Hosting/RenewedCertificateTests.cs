@@ -64,7 +64,7 @@ public sealed class RenewedCertificateTests : IDisposable
         server.Log.Lines.ShouldContain(line => line.Contains("keeping the previous certificate", StringComparison.Ordinal));
 
         var body = new byte[Size];
-        await download.ReadExactlyAsync(body, Token).AsTask().WaitAsync(Patience.Limit, Token);
+        await download.ReadExactlyAsync(body, Token).AsTask().WaitAsync(TestTimeout.Limit, Token);
     }
 
     private string Create(string name)
@@ -85,8 +85,8 @@ public sealed class RenewedCertificateTests : IDisposable
     private static void Look(TestServer server)
     {
         var renewal = server.Services.GetRequiredService<CertificateRenewal>();
-        renewal.Look();
-        renewal.Look();
+        renewal.Check();
+        renewal.Check();
     }
 
     /// <summary>Connects, which works only where the server shows that certificate.</summary>
@@ -112,7 +112,7 @@ public sealed class RenewedCertificateTests : IDisposable
         var buffer = new byte[1];
         while (!head.ToString().EndsWith("\r\n\r\n", StringComparison.Ordinal))
         {
-            await tls.ReadExactlyAsync(buffer, Token).AsTask().WaitAsync(Patience.Limit, Token);
+            await tls.ReadExactlyAsync(buffer, Token).AsTask().WaitAsync(TestTimeout.Limit, Token);
             head.Append((char)buffer[0]);
         }
 

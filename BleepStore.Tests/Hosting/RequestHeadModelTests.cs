@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
-using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Pipeline;
+using BleepStore.Api.Server.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -92,7 +92,7 @@ public sealed class RequestHeadModelTests(ITestOutputHelper output)
 
             var length = Read(HeaderEncoding.Lengths, bytes);
             long.Parse(length, NumberStyles.None, CultureInfo.InvariantCulture).ShouldBe(
-                bytes.Length is > 0 and < 19 && bytes.All(b => char.IsAsciiDigit((char)b)) ? long.Parse(bytes, CultureInfo.InvariantCulture) : S3RequestParser.NoLength, shown);
+                bytes.Length is > 0 and < 19 && bytes.All(b => char.IsAsciiDigit((char)b)) ? long.Parse(bytes, CultureInfo.InvariantCulture) : S3RequestParser.InvalidLength, shown);
         }
     }
 
@@ -118,8 +118,8 @@ public sealed class RequestHeadModelTests(ITestOutputHelper output)
         return Convert.ToHexString([.. bytes]);
     }
 
-    private static ForwardedRequests Forwarded()
-        => new(new TestServerOptions().Set("server.trusted_proxies", "127.0.0.1,10.0.0.0/8,fd00::/8").Load(ownedDirectory: null), NullLogger<ForwardedRequests>.Instance);
+    private static ForwardedHeadersResolver Forwarded()
+        => new(new TestServerOptions().Set("server.trusted_proxies", "127.0.0.1,10.0.0.0/8,fd00::/8").Load(ownedDirectory: null), NullLogger<ForwardedHeadersResolver>.Instance);
 
     private static DefaultHttpContext Context()
     {

@@ -114,7 +114,7 @@ public sealed class SharedConnectionTests : IAsyncLifetime
         var head = new byte[9];
         while (true)
         {
-            await tls.ReadExactlyAsync(head, Token).AsTask().WaitAsync(Patience.Limit, Token);
+            await tls.ReadExactlyAsync(head, Token).AsTask().WaitAsync(TestTimeout.Limit, Token);
             var frame = (Type: head[3], Stream: BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(5)), Length: BinaryPrimitives.ReadInt32BigEndian(head) >> 8);
             await tls.ReadExactlyAsync(new byte[frame.Length], Token);
             frame.Type.ShouldNotBe(GoAway);

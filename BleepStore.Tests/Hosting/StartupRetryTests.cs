@@ -35,7 +35,7 @@ public sealed class StartupRetryTests
         while (!run.IsCompleted)
         {
             _time.Advance(TimeSpan.FromSeconds(1));
-            await Patience.UntilAsync(() => run.IsCompleted || _time.WaitingTimers > 0);
+            await TestTimeout.UntilAsync(() => run.IsCompleted || _time.WaitingTimers > 0);
         }
 
         (await run).ShouldBe(1);
@@ -49,7 +49,7 @@ public sealed class StartupRetryTests
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         using var stop = new CancellationTokenSource();
         var run = Retry.RunAsync(token => PostgresRowStore.OpenAsync($"postgres://user@{closed.LocalEndPoint}/db", "store", token).AsTask(), stop.Token);
-        await Patience.UntilAsync(() => run.IsCompleted || _time.WaitingTimers > 0);
+        await TestTimeout.UntilAsync(() => run.IsCompleted || _time.WaitingTimers > 0);
 
         await stop.CancelAsync();
 
@@ -64,7 +64,7 @@ public sealed class StartupRetryTests
             new IOException("locked"),
             new StorageUnavailableException("no such bucket") { IsPermanent = true },
             new StorageUnavailableException("untrusted certificate", innerException: new AuthenticationException()),
-            new RowStoreException(RowStoreFault.Refused, "wrong password"),
+            new RowStoreException(RowStoreFault.Rejected, "wrong password"),
             PostgresFaults.Translate(new Npgsql.NpgsqlException("No password has been provided but the backend requires one"), isCommit: false)!,
         ];
 

@@ -12,7 +12,7 @@ public sealed class TestLog : ILoggerProvider
     public IReadOnlyCollection<string> Lines => _lines;
 
     /// <summary>Waits for a line that contains the text. The server writes access log lines after it sends the response.</summary>
-    public Task WaitForAsync(string text) => Patience.UntilAsync(() => _lines.Any(line => line.Contains(text, StringComparison.Ordinal)), $"a log line with '{text}'");
+    public Task WaitForAsync(string text) => TestTimeout.UntilAsync(() => _lines.Any(line => line.Contains(text, StringComparison.Ordinal)), $"a log line with '{text}'");
 
     public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
 

@@ -17,11 +17,11 @@ public sealed class TlsCertificatesTests : IDisposable
         var certificates = Open();
         Write("two");
 
-        certificates.Renew(out _).ShouldBeFalse();
-        certificates.Renew(out _).ShouldBeTrue();
+        certificates.TryReload(out _).ShouldBeFalse();
+        certificates.TryReload(out _).ShouldBeTrue();
 
         certificates.Certificate.Subject.ShouldBe("CN=two");
-        certificates.Renew(out _).ShouldBeFalse();
+        certificates.TryReload(out _).ShouldBeFalse();
     }
 
     [Fact]
@@ -35,8 +35,8 @@ public sealed class TlsCertificatesTests : IDisposable
         Directory.Delete(live);
         Directory.CreateSymbolicLink(live, second);
 
-        certificates.Renew(out _).ShouldBeFalse();
-        certificates.Renew(out _).ShouldBeTrue();
+        certificates.TryReload(out _).ShouldBeFalse();
+        certificates.TryReload(out _).ShouldBeTrue();
 
         certificates.Certificate.Subject.ShouldBe("CN=two");
     }
@@ -51,9 +51,9 @@ public sealed class TlsCertificatesTests : IDisposable
         var path = Path.Combine(_directory, file);
         File.WriteAllText(path, File.ReadAllText(path)[..200]);
 
-        certificates.Renew(out var early).ShouldBeFalse();
-        certificates.Renew(out var fault).ShouldBeFalse();
-        certificates.Renew(out var again).ShouldBeFalse();
+        certificates.TryReload(out var early).ShouldBeFalse();
+        certificates.TryReload(out var fault).ShouldBeFalse();
+        certificates.TryReload(out var again).ShouldBeFalse();
 
         (early, again).ShouldBe((null, null));
         fault.ShouldNotBeNullOrEmpty();

@@ -79,7 +79,7 @@ public sealed class TrustedProxyTests
     [InlineData("0.0.0.0/0", "192.0.2.1", true)]
     [InlineData("0.0.0.0/0", "2001:db8::1", false)]
     public void A_network_holds_its_addresses_in_any_form(string network, string address, bool isIn)
-        => ForwardedRequests.Contains(ForwardedRequests.Networks([network]), NetworkAddress.Plain(IPAddress.Parse(address))).ShouldBe(isIn);
+        => ForwardedHeadersResolver.Contains(ForwardedHeadersResolver.ParseNetworks([network]), NetworkAddress.Normalize(IPAddress.Parse(address))).ShouldBe(isIn);
 
     [Theory]
     [InlineData("nginx")]
@@ -145,12 +145,12 @@ public sealed class TrustedProxyTests
             context.Request.Headers[name] = value;
         }
 
-        new ForwardedRequests(options, NullLogger<ForwardedRequests>.Instance).Resolve(context, isFromProxy: true);
+        new ForwardedHeadersResolver(options, NullLogger<ForwardedHeadersResolver>.Instance).Resolve(context, isFromProxy: true);
         context.Features.Get<ForwardedFeature>().ShouldNotBeNull();
         return context;
     }
 
-    private static async Task<RawAnswer> SendAsync(TestServer server, TestRequest request)
+    private static async Task<RawClientResponse> SendAsync(TestServer server, TestRequest request)
     {
         new TestSigner(server.AccessKey, server.SecretKey).SignHeader(request, TimeProvider.System.GetUtcNow());
         Forward(request, [("X-Forwarded-For", "192.0.2.7"), ("X-Forwarded-Proto", "https")]);

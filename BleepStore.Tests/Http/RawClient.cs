@@ -7,10 +7,10 @@ namespace BleepStore.Tests.Http;
 /// <summary>Writes bytes to a socket and reads one answer: for requests that no HTTP client would send.</summary>
 internal static class RawClient
 {
-    public static async Task<RawAnswer> SendAsync(Uri endpoint, ReadOnlyMemory<byte> request, CancellationToken cancellationToken, bool halfClose = false)
+    public static async Task<RawClientResponse> SendAsync(Uri endpoint, ReadOnlyMemory<byte> request, CancellationToken cancellationToken, bool halfClose = false)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(Patience.Limit);
+        limit.CancelAfter(TestTimeout.Limit);
         using var socket = await ConnectAsync(endpoint, limit.Token);
         var sending = WriteAsync(socket, request, halfClose, limit.Token);
         using var received = new MemoryStream();
@@ -32,12 +32,12 @@ internal static class RawClient
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TimeoutException($"No end of the answer within {Patience.Limit}; so far: {RawAnswer.Parse(received.ToArray()).Status}", e);
+            throw new TimeoutException($"No end of the answer within {TestTimeout.Limit}; so far: {RawClientResponse.Parse(received.ToArray()).Status}", e);
         }
 
         await limit.CancelAsync();
         await sending;
-        return RawAnswer.Parse(received.ToArray());
+        return RawClientResponse.Parse(received.ToArray());
     }
 
     public static async Task<Socket> ConnectAsync(Uri endpoint, CancellationToken cancellationToken)

@@ -9,7 +9,7 @@ namespace BleepStore.Tests.Integrity;
 [Slow]
 public sealed class CleanStoreTests : IDisposable
 {
-    private readonly CheckBed _bed = new();
+    private readonly IntegrityFixture _bed = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -23,25 +23,25 @@ public sealed class CleanStoreTests : IDisposable
         var random = new Random(seed);
         await _bed.ServeAsync(async client =>
         {
-            await CheckBed.PutPartsAsync(client, "whole", 2, listed: [1, 2]);
-            await CheckBed.PutPartsAsync(client, "unlisted", 3, listed: [1, 3]);
-            await CheckBed.PutPartsAsync(client, "replaced", 2, listed: [1, 2]);
-            await CheckBed.PutPartsAsync(client, "open", 2);
-            await client.CopyObjectAsync(CheckBed.Bucket, "whole", CheckBed.Bucket, "copy", Token);
+            await IntegrityFixture.PutPartsAsync(client, "whole", 2, listed: [1, 2]);
+            await IntegrityFixture.PutPartsAsync(client, "unlisted", 3, listed: [1, 3]);
+            await IntegrityFixture.PutPartsAsync(client, "replaced", 2, listed: [1, 2]);
+            await IntegrityFixture.PutPartsAsync(client, "open", 2);
+            await client.CopyObjectAsync(IntegrityFixture.Bucket, "whole", IntegrityFixture.Bucket, "copy", Token);
             for (var i = 0; i < 300; i++)
             {
                 var key = string.Create(CultureInfo.InvariantCulture, $"key-{random.Next(40)}");
                 if (random.Next(4) == 0)
                 {
-                    await client.DeleteObjectAsync(CheckBed.Bucket, key, Token);
+                    await client.DeleteObjectAsync(IntegrityFixture.Bucket, key, Token);
                 }
                 else
                 {
-                    await CheckBed.PutAsync(client, key, i, random.Next(3) switch { 0 => 0, 1 => random.Next(5000), _ => random.Next(300_000) });
+                    await IntegrityFixture.PutAsync(client, key, i, random.Next(3) switch { 0 => 0, 1 => random.Next(5000), _ => random.Next(300_000) });
                 }
             }
 
-            await CheckBed.PutAsync(client, "replaced");
+            await IntegrityFixture.PutAsync(client, "replaced");
         });
         (await _bed.CheckAsync("fsck")).ShouldBeClean();
         (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
@@ -57,8 +57,8 @@ public sealed class CleanStoreTests : IDisposable
     {
         await _bed.ServeAsync(async client =>
         {
-            await CheckBed.PutAsync(client, "a");
-            await CheckBed.PutPartsAsync(client, "b", 2);
+            await IntegrityFixture.PutAsync(client, "a");
+            await IntegrityFixture.PutPartsAsync(client, "b", 2);
         });
         await _bed.AddOrphanAsync(boot: 1);
         await File.WriteAllTextAsync(Path.Combine(_bed.Objects, ".tmp", "half-written"), "x", Token);
@@ -71,10 +71,10 @@ public sealed class CleanStoreTests : IDisposable
     [Fact]
     public async Task A_store_whose_process_was_killed_is_read_with_its_journal_which_stays()
     {
-        using var copy = new CheckBed();
+        using var copy = new IntegrityFixture();
         await _bed.ServeAsync(async client =>
         {
-            await CheckBed.PutAsync(client, "a");
+            await IntegrityFixture.PutAsync(client, "a");
             // As a kill leaves it: no checkpoint, no farewell.
             CopyDirectory(_bed.Data, copy.Data);
         });

@@ -13,16 +13,16 @@ public sealed class DamagedFileTests : IDisposable
     private const int Frame = 64 * 1024;
     private const int Frames = 6;
 
-    private readonly CheckBed _bed = new();
+    private readonly IntegrityFixture _bed = new();
 
     /// <summary>A place in each region of a blob's file: from its start, or negative from its end.</summary>
     public static TheoryData<string, long> Regions => new()
     {
         { "first frame", 0 },
         { "a frame between", (2 * Frame) + 5 },
-        { "last byte of the data", CheckBed.BlobBytes - 1 },
-        { "checksum of a frame", CheckBed.BlobBytes + 1 },
-        { "checksum of the checksums", CheckBed.BlobBytes + (4 * Frames) },
+        { "last byte of the data", IntegrityFixture.BlobBytes - 1 },
+        { "checksum of a frame", IntegrityFixture.BlobBytes + 1 },
+        { "checksum of the checksums", IntegrityFixture.BlobBytes + (4 * Frames) },
         { "magic of the header", -64 },
         { "layout in the header", -64 + 9 },
         { "blob id in the header", -64 + 16 },
@@ -40,14 +40,14 @@ public sealed class DamagedFileTests : IDisposable
     public async Task A_flipped_bit_is_found_by_scrub_and_by_a_deep_fsck(string region, long position)
     {
         var file = await _bed.ServeOneObjectAsync();
-        CheckBed.FlipBit(file, position);
+        IntegrityFixture.FlipBit(file, position);
         foreach (var outcome in new[] { await _bed.CheckAsync("scrub"), await _bed.CheckAsync("fsck", "--deep") })
         {
-            var finding = outcome.ShouldFind("blob-damaged", "a", CheckBed.BlobOf(file));
-            finding["bucket"]!.GetValue<string>().ShouldBe(CheckBed.Bucket, region);
+            var finding = outcome.ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
+            finding["bucket"]!.GetValue<string>().ShouldBe(IntegrityFixture.Bucket, region);
         }
 
-        CheckBed.FlipBit(file, position);
+        IntegrityFixture.FlipBit(file, position);
         (await _bed.CheckAsync("scrub")).ShouldBeClean();
         (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
     }
@@ -57,8 +57,8 @@ public sealed class DamagedFileTests : IDisposable
     {
         await _bed.ServeAsync(async client =>
         {
-            await CheckBed.PutAsync(client, "a", seed: 1, length: 70_000);
-            await CheckBed.PutAsync(client, "b", seed: 2, length: 70_000);
+            await IntegrityFixture.PutAsync(client, "a", seed: 1, length: 70_000);
+            await IntegrityFixture.PutAsync(client, "b", seed: 2, length: 70_000);
         });
         _bed.BlobFiles().ShouldBeEmpty();
         var packs = Path.Combine(_bed.Objects, "packs");
@@ -70,7 +70,7 @@ public sealed class DamagedFileTests : IDisposable
 
         (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
         Directory.GetFiles(packs, "*.idx").ShouldBeEmpty();
-        CheckBed.FlipBit(Directory.GetFiles(packs).ShouldHaveSingleItem(), 30_000);
+        IntegrityFixture.FlipBit(Directory.GetFiles(packs).ShouldHaveSingleItem(), 30_000);
         (await _bed.CheckAsync("scrub")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
         (await _bed.CheckAsync("fsck", "--deep")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
         (await _bed.CheckAsync("fsck", "--deep", "--repair")).ShouldFind("blob-damaged", "a", _bed.FirstBlobId());
@@ -83,7 +83,7 @@ public sealed class DamagedFileTests : IDisposable
         {
             for (int i = 0; i < 12; i++)
             {
-                await CheckBed.PutAsync(client, $"{i}", seed: i, length: 3000);
+                await IntegrityFixture.PutAsync(client, $"{i}", seed: i, length: 3000);
             }
         });
         var packs = Path.Combine(_bed.Objects, "packs");
@@ -103,7 +103,7 @@ public sealed class DamagedFileTests : IDisposable
 
         // The upkeep of a server does both within milliseconds of its start.
         var options = ConfigurationLoader.Load(null, _bed.Environment, new Dictionary<string, SourcedValue>());
-        await using var store = await StoreOpening.OpenForCheckAsync(options, mayRepair: true, new HostEnvironmentValues(), Token);
+        await using var store = await StoreOpener.OpenForCheckAsync(options, mayRepair: true, new HostEnvironmentValues(), Token);
         await Task.Delay(500, Token);
         _bed.Snapshot(packs).ShouldBe(before);
     }
@@ -111,7 +111,7 @@ public sealed class DamagedFileTests : IDisposable
     [Fact]
     public async Task A_table_that_cannot_be_opened_stops_no_check()
     {
-        await _bed.ServeAsync(client => CheckBed.PutAsync(client, "a", length: 70_000));
+        await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "a", length: 70_000));
         var table = Directory.GetFiles(Path.Combine(_bed.Objects, "packs"), "*.idx").ShouldHaveSingleItem();
         File.Delete(table);
         // Links are refused.
@@ -122,7 +122,7 @@ public sealed class DamagedFileTests : IDisposable
 
     [Theory]
     [InlineData(0L)]
-    [InlineData((long)CheckBed.BlobBytes)]
+    [InlineData((long)IntegrityFixture.BlobBytes)]
     [InlineData(-1L)]
     [InlineData(+1L)]
     public async Task A_cut_or_lengthened_file_is_found_by_both(long change)
@@ -130,11 +130,11 @@ public sealed class DamagedFileTests : IDisposable
         var file = await _bed.ServeOneObjectAsync();
         using (var stream = new FileStream(file, FileMode.Open, FileAccess.ReadWrite))
         {
-            stream.SetLength(change is 0 or CheckBed.BlobBytes ? change : stream.Length + change);
+            stream.SetLength(change is 0 or IntegrityFixture.BlobBytes ? change : stream.Length + change);
         }
 
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-damaged", "a", CheckBed.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-damaged", "a", CheckBed.BlobOf(file));
+        (await _bed.CheckAsync("scrub")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("fsck")).ShouldFind("blob-damaged", "a", IntegrityFixture.BlobOf(file));
     }
 
     [Fact]
@@ -142,10 +142,10 @@ public sealed class DamagedFileTests : IDisposable
     {
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-missing", "a", CheckBed.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-missing", "a", CheckBed.BlobOf(file));
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-missing", "a", CheckBed.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-missing", "a", CheckBed.BlobOf(file));
+        (await _bed.CheckAsync("scrub")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("fsck")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("fsck")).ShouldFind("blob-missing", "a", IntegrityFixture.BlobOf(file));
     }
 
     [Fact]
@@ -154,8 +154,8 @@ public sealed class DamagedFileTests : IDisposable
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
         Directory.CreateDirectory(file);
-        (await _bed.CheckAsync("scrub")).ShouldFind("blob-unreadable", "a", CheckBed.BlobOf(file));
-        (await _bed.CheckAsync("fsck")).ShouldFind("blob-unreadable", "a", CheckBed.BlobOf(file));
+        (await _bed.CheckAsync("scrub")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
+        (await _bed.CheckAsync("fsck")).ShouldFind("blob-unreadable", "a", IntegrityFixture.BlobOf(file));
     }
 
     [Fact]
@@ -163,18 +163,18 @@ public sealed class DamagedFileTests : IDisposable
     {
         await _bed.ServeAsync(async client =>
         {
-            await CheckBed.PutPartsAsync(client, "whole", 2, listed: [1, 2]);
-            await CheckBed.PutPartsAsync(client, "open", 1);
+            await IntegrityFixture.PutPartsAsync(client, "whole", 2, listed: [1, 2]);
+            await IntegrityFixture.PutPartsAsync(client, "open", 1);
         });
         var files = _bed.BlobFiles();
-        CheckBed.FlipBit(files[1], 3);
-        CheckBed.FlipBit(files[2], 3);
+        IntegrityFixture.FlipBit(files[1], 3);
+        IntegrityFixture.FlipBit(files[2], 3);
         foreach (var outcome in new[] { await _bed.CheckAsync("scrub"), await _bed.CheckAsync("fsck") })
         {
             outcome.ExitCode.ShouldBe(ExitCodes.DamageFound);
             outcome.Findings
                 .Select(finding => (finding["key"]!.GetValue<string>(), finding["part_number"]!.GetValue<int>(), finding["blob"]!.GetValue<string>()))
-                .ShouldBe([("whole", 2, CheckBed.BlobOf(files[1])), ("open", 1, CheckBed.BlobOf(files[2]))], ignoreOrder: true);
+                .ShouldBe([("whole", 2, IntegrityFixture.BlobOf(files[1])), ("open", 1, IntegrityFixture.BlobOf(files[2]))], ignoreOrder: true);
             outcome.Findings.ShouldAllBe(finding => finding["upload_id"]!.GetValue<string>().Length > 0);
         }
     }
@@ -183,7 +183,7 @@ public sealed class DamagedFileTests : IDisposable
     public async Task A_finding_and_a_summary_are_one_line_of_json_each()
     {
         var file = await _bed.ServeOneObjectAsync("two\nlines \"é\"");
-        CheckBed.FlipBit(file, 70_000);
+        IntegrityFixture.FlipBit(file, 70_000);
         var (exitCode, output, errors) = await _bed.RunAsync("scrub", "--json");
         exitCode.ShouldBe(ExitCodes.DamageFound);
         errors.ShouldBeEmpty();
@@ -205,7 +205,7 @@ public sealed class DamagedFileTests : IDisposable
         errors.ShouldBeEmpty();
         output.ReplaceLineEndings("\n").ShouldBe(
             $"""
-            blob-missing: photos/two\u000Alines, blob {CheckBed.BlobOf(file)}: data is missing
+            blob-missing: photos/two\u000Alines, blob {IntegrityFixture.BlobOf(file)}: data is missing
             fsck: 1 objects and parts, 0 B read: 1 damaged
 
             """.ReplaceLineEndings("\n"));

@@ -7,7 +7,7 @@ namespace BleepStore.Tests.Integrity;
 /// <summary>Rows that contradict each other or the disk: found exactly, and repaired only where nothing can be lost.</summary>
 public sealed class FsckTests : IDisposable
 {
-    private readonly CheckBed _bed = new();
+    private readonly IntegrityFixture _bed = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -24,7 +24,7 @@ public sealed class FsckTests : IDisposable
         repaired.ExitCode.ShouldBe(ExitCodes.Success);
         (await _bed.CheckAsync("fsck")).ShouldBeClean();
         await using var server = await _bed.StartAsync();
-        (await server.Services.CountAsync()).ShouldBe((1, CheckBed.BlobBytes));
+        (await server.Services.CountAsync()).ShouldBe((1, IntegrityFixture.BlobBytes));
     }
 
     [Fact]
@@ -32,8 +32,8 @@ public sealed class FsckTests : IDisposable
     {
         await _bed.ServeAsync(async client =>
         {
-            await CheckBed.PutAsync(client, "a");
-            await CheckBed.PutPartsAsync(client, "b", 2, listed: [1, 2]);
+            await IntegrityFixture.PutAsync(client, "a");
+            await IntegrityFixture.PutPartsAsync(client, "b", 2, listed: [1, 2]);
         });
         _bed.ExecuteSql("DELETE FROM blob_owners");
         var found = await _bed.CheckAsync("fsck");
@@ -56,10 +56,10 @@ public sealed class FsckTests : IDisposable
         var kept = await _bed.ServeOneObjectAsync();
         var orphan = await _bed.AddOrphanAsync(boot: 1);
         var found = await _bed.CheckAsync("fsck");
-        found.ShouldFind("blob-orphan", blob: CheckBed.BlobOf(orphan))["damage"]!.GetValue<bool>().ShouldBeFalse();
+        found.ShouldFind("blob-orphan", blob: IntegrityFixture.BlobOf(orphan))["damage"]!.GetValue<bool>().ShouldBeFalse();
         found.Summary["orphans"]!.GetValue<int>().ShouldBe(1);
         File.Exists(orphan).ShouldBeTrue();
-        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-orphan", blob: CheckBed.BlobOf(orphan))["repaired"]!.GetValue<bool>().ShouldBeFalse();
+        (await _bed.CheckAsync("fsck", "--repair")).ShouldFind("blob-orphan", blob: IntegrityFixture.BlobOf(orphan))["repaired"]!.GetValue<bool>().ShouldBeFalse();
         _bed.BlobFiles().ShouldBe([kept, orphan], ignoreOrder: true);
     }
 
@@ -68,7 +68,7 @@ public sealed class FsckTests : IDisposable
     {
         await _bed.ServeOneObjectAsync("before");
         var backup = await File.ReadAllBytesAsync(_bed.Database, Token);
-        await _bed.ServeAsync(client => CheckBed.PutAsync(client, "after", seed: 2));
+        await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "after", seed: 2));
         await File.WriteAllBytesAsync(_bed.Database, backup, Token);
         var files = _bed.BlobFiles();
         files.Length.ShouldBe(2);
@@ -101,7 +101,7 @@ public sealed class FsckTests : IDisposable
     [InlineData("UPDATE blob_owners SET part_number = 3 - part_number", "owner-wrong", "owner-wrong")]
     public async Task Lost_or_changed_rows_of_a_multipart_object_are_found(string sql, params string[] kinds)
     {
-        await _bed.ServeAsync(client => CheckBed.PutPartsAsync(client, "a", 2, listed: [1, 2]));
+        await _bed.ServeAsync(client => IntegrityFixture.PutPartsAsync(client, "a", 2, listed: [1, 2]));
         _bed.ExecuteSql(sql);
         var found = await _bed.CheckAsync("fsck");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
@@ -113,11 +113,11 @@ public sealed class FsckTests : IDisposable
     {
         await _bed.ServeAsync(async client =>
         {
-            await CheckBed.PutAsync(client, "a");
-            await CheckBed.PutAsync(client, "b", seed: 2);
+            await IntegrityFixture.PutAsync(client, "a");
+            await IntegrityFixture.PutAsync(client, "b", seed: 2);
         });
         _bed.ExecuteSql("UPDATE blob_owners SET key = CAST('b' AS BLOB) WHERE key = CAST('a' AS BLOB)");
-        (await _bed.CheckAsync("fsck")).ShouldFind("owner-wrong", "a", CheckBed.BlobOf(_bed.BlobFiles()[0]));
+        (await _bed.CheckAsync("fsck")).ShouldFind("owner-wrong", "a", IntegrityFixture.BlobOf(_bed.BlobFiles()[0]));
         _bed.ExecuteSql("UPDATE blob_owners SET key = CAST('a' AS BLOB) WHERE blob_id = (SELECT min(blob_id) FROM blob_owners); DELETE FROM buckets;");
         (await _bed.CheckAsync("fsck")).Kinds.ShouldBe(["bucket-missing", "bucket-missing"]);
     }
@@ -125,15 +125,15 @@ public sealed class FsckTests : IDisposable
     [Fact]
     public async Task Sound_bytes_under_the_wrong_record_are_found_by_their_checksums_alone()
     {
-        await _bed.ServeAsync(client => CheckBed.PutAsync(client, "a"));
+        await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await using (var store = new SqliteMetadataStore(new SqliteMetadataOptions { Path = _bed.Data, ReserveBytes = 0 }))
         {
-            var bucket = (await store.FindBucketAsync(CheckBed.Bucket, Token)).ShouldNotBeNull();
+            var bucket = (await store.FindBucketAsync(IntegrityFixture.Bucket, Token)).ShouldNotBeNull();
             var record = (await store.FindObjectAsync(bucket.BucketId, "a", Token)).ShouldNotBeNull();
             var put = new PutObject
             {
                 Time = TimeProvider.System.GetUtcNow(),
-                Bucket = CheckBed.Bucket,
+                Bucket = IntegrityFixture.Bucket,
                 BucketId = bucket.BucketId,
                 Object = record with { Key = "wrong", ETag = new string('0', 32) },
             };
@@ -141,14 +141,14 @@ public sealed class FsckTests : IDisposable
         }
 
         (await _bed.CheckAsync("scrub")).ShouldBeClean();
-        (await _bed.CheckAsync("scrub", "--checksums")).ShouldFind("content-wrong", "wrong", CheckBed.BlobOf(_bed.BlobFiles()[0]))
+        (await _bed.CheckAsync("scrub", "--checksums")).ShouldFind("content-wrong", "wrong", IntegrityFixture.BlobOf(_bed.BlobFiles()[0]))
             ["detail"]!.GetValue<string>().ShouldContain("MD5");
     }
 
     [Fact]
     public async Task Part_rows_out_of_order_end_the_check_instead_of_turning_it_in_a_circle()
     {
-        await _bed.ServeAsync(client => CheckBed.PutPartsAsync(client, "a", 2, listed: [1, 2]));
+        await _bed.ServeAsync(client => IntegrityFixture.PutPartsAsync(client, "a", 2, listed: [1, 2]));
         _bed.ExecuteSql("UPDATE parts SET part_number = 9 WHERE part_number = 2");
         var found = await _bed.CheckAsync("fsck");
         found.ExitCode.ShouldBe(ExitCodes.DamageFound);
@@ -163,7 +163,7 @@ public sealed class FsckTests : IDisposable
         {
             for (var i = 0; i < 50; i++)
             {
-                await CheckBed.PutAsync(client, $"key-{i}", length: 10);
+                await IntegrityFixture.PutAsync(client, $"key-{i}", length: 10);
             }
         });
         _bed.ExecuteSql("UPDATE objects SET record = x'0102'");

@@ -33,27 +33,27 @@ public sealed class GarbageIndexTests : IAsyncDisposable
 
         foreach (var blob in new[] { Count - 1, 1000, 0 })
         {
-            (await index.HoldsAsync(Id(blob), uploadId: null, Token)).ShouldBeTrue();
+            (await index.ContainsAsync(Id(blob), uploadId: null, Token)).ShouldBeTrue();
         }
 
         calls.Calls.ShouldBe(3, "pages, all of them read for the first doubt");
-        (await index.HoldsAsync(Id(Count), uploadId: null, Token)).ShouldBeFalse();
+        (await index.ContainsAsync(Id(Count), uploadId: null, Token)).ShouldBeFalse();
         await PutAsync([Count + 1]);
-        (await index.HoldsAsync(Id(Count), uploadId: null, Token)).ShouldBeTrue();
+        (await index.ContainsAsync(Id(Count), uploadId: null, Token)).ShouldBeTrue();
         calls.Calls.ShouldBe(3 + 1 + 1);
     }
 
     [Fact]
     public async Task Of_a_completed_upload_only_the_parts_wait_that_its_object_does_not_have()
     {
-        await using var bed = await GarbageBed.CreateAsync();
+        await using var bed = await GarbageFixture.CreateAsync();
         await bed.PutPartsAsync("key", count: 3);
         var index = new GarbageIndex(bed.Metadata);
 
         var waiting = new List<int>();
         foreach (var owner in await bed.Metadata.ListBlobOwnersAsync(after: null, limit: 10, Token))
         {
-            if (await index.HoldsAsync(owner, Token))
+            if (await index.ContainsAsync(owner, Token))
                 waiting.Add(owner.PartNumber);
         }
 

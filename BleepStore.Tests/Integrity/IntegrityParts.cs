@@ -19,7 +19,7 @@ internal static class IntegrityParts
             new ObjectReader(metadata, storage),
             new ReaderRegistry(),
             new NodeBoot(Node: 0, Boot: 1),
-            new DamageCounts(),
+            new CorruptionCounters(),
             time,
             NullLogger<IntegrityChecks>.Instance);
     }

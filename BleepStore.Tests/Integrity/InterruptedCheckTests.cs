@@ -188,7 +188,7 @@ public sealed class InterruptedCheckTests : IAsyncDisposable
             Bucket = Bucket,
             BucketId = _bucketId,
             UploadId = uploadId,
-            Object = new ObjectRecord { Key = key, Size = parts.Sum(part => part.Size), ETag = PartList.ETagOf(parts), Acl = Acl },
+            Object = new ObjectRecord { Key = key, Size = parts.Sum(part => part.Size), ETag = PartList.ComputeETag(parts), Acl = Acl },
             Parts = [.. parts.Select(part => new ManifestPart(part.PartNumber, part.Size))],
             PartsDigest = CompleteUpload.DigestParts(parts),
             PartListDigest = new byte[32],

@@ -15,7 +15,7 @@ public sealed class LiveCheckTests : IDisposable
 {
     private const string AdminToken = "admin-token-of-the-tests";
 
-    private readonly CheckBed _bed = new();
+    private readonly IntegrityFixture _bed = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -29,7 +29,7 @@ public sealed class LiveCheckTests : IDisposable
         (await GetAsync(admin, "/admin/scrub"))["scrub"]!["state"]!.GetValue<string>().ShouldBe("idle");
         for (var i = 0; i < 4; i++)
         {
-            await CheckBed.PutAsync(server.Client, $"key-{i}", i, length: i == 0 ? 5000 : 300_000);
+            await IntegrityFixture.PutAsync(server.Client, $"key-{i}", i, length: i == 0 ? 5000 : 300_000);
         }
 
         // The first object takes seconds, any of the others minutes: a scrub that is not stopped does not end in the time of this test.
@@ -56,9 +56,9 @@ public sealed class LiveCheckTests : IDisposable
     {
         await using var server = await StartAsync();
         using var admin = AdminClient(server);
-        await CheckBed.PutAsync(server.Client, "rotten");
+        await IntegrityFixture.PutAsync(server.Client, "rotten");
         var file = _bed.BlobFiles().ShouldHaveSingleItem();
-        CheckBed.FlipBit(file, 3);
+        IntegrityFixture.FlipBit(file, 3);
         foreach (var check in new[] { "scrub", "fsck" })
         {
             await SendAsync(admin, HttpMethod.Post, $"/admin/{check}?rate=0", HttpStatusCode.Accepted);
@@ -68,15 +68,15 @@ public sealed class LiveCheckTests : IDisposable
             finding["key"]!.GetValue<string>().ShouldBe("rotten");
         }
 
-        var refused = await Should.ThrowAsync<AmazonS3Exception>(() => server.Client.GetObjectAsync(CheckBed.Bucket, "rotten", Token));
+        var refused = await Should.ThrowAsync<AmazonS3Exception>(() => server.Client.GetObjectAsync(IntegrityFixture.Bucket, "rotten", Token));
         refused.ErrorCode.ShouldBe("InternalError");
         foreach (var source in new[] { "read", "scrub", "fsck" })
         {
             (await CountAsync(server, $"bleepstore_corrupt_blobs_total{{source=\"{source}\"}}")).ShouldBe(1, source);
         }
 
-        server.Log.Lines.Count(line => line.Contains($"{CheckBed.Bucket}/rotten", StringComparison.Ordinal)
-            && line.Contains(CheckBed.BlobOf(file), StringComparison.Ordinal) && line.StartsWith("Error", StringComparison.Ordinal)).ShouldBe(3);
+        server.Log.Lines.Count(line => line.Contains($"{IntegrityFixture.Bucket}/rotten", StringComparison.Ordinal)
+            && line.Contains(IntegrityFixture.BlobOf(file), StringComparison.Ordinal) && line.StartsWith("Error", StringComparison.Ordinal)).ShouldBe(3);
     }
 
     [Theory]
@@ -86,21 +86,21 @@ public sealed class LiveCheckTests : IDisposable
     public async Task Every_read_that_meets_damage_is_counted_once(int position, string range)
     {
         await using var server = await StartAsync();
-        await CheckBed.PutAsync(server.Client, "rotten");
-        CheckBed.FlipBit(_bed.BlobFiles().ShouldHaveSingleItem(), position);
+        await IntegrityFixture.PutAsync(server.Client, "rotten");
+        IntegrityFixture.FlipBit(_bed.BlobFiles().ShouldHaveSingleItem(), position);
         const string counter = "bleepstore_corrupt_blobs_total{source=\"read\"}";
         for (var reads = 1; reads <= 2; reads++)
         {
             await Should.ThrowAsync<Exception>(async () =>
             {
                 using var got = await server.Client.GetObjectAsync(
-                    new() { BucketName = CheckBed.Bucket, Key = "rotten", ByteRange = new Amazon.S3.Model.ByteRange(range) }, Token);
+                    new() { BucketName = IntegrityFixture.Bucket, Key = "rotten", ByteRange = new Amazon.S3.Model.ByteRange(range) }, Token);
                 await got.ResponseStream.CopyToAsync(Stream.Null, Token);
             });
             (await CountAsync(server, counter)).ShouldBe(reads);
         }
 
-        await Should.ThrowAsync<AmazonS3Exception>(() => server.Client.CopyObjectAsync(CheckBed.Bucket, "rotten", CheckBed.Bucket, "copy", Token));
+        await Should.ThrowAsync<AmazonS3Exception>(() => server.Client.CopyObjectAsync(IntegrityFixture.Bucket, "rotten", IntegrityFixture.Bucket, "copy", Token));
         (await CountAsync(server, counter)).ShouldBe(3);
     }
 
@@ -109,7 +109,7 @@ public sealed class LiveCheckTests : IDisposable
     {
         await using (var earlier = await StartAsync())
         {
-            await Task.WhenAll(Enumerable.Range(0, 60).Select(i => CheckBed.PutAsync(earlier.Client, $"key-{i}", i, length: 200 * (i + 1))));
+            await Task.WhenAll(Enumerable.Range(0, 60).Select(i => IntegrityFixture.PutAsync(earlier.Client, $"key-{i}", i, length: 200 * (i + 1))));
         }
 
         await using var server = await StartAsync();
@@ -145,17 +145,17 @@ public sealed class LiveCheckTests : IDisposable
             switch (random.Next(8))
             {
                 case 0:
-                    await CheckBed.PutPartsAsync(server.Client, key, 1, listed: [1]);
+                    await IntegrityFixture.PutPartsAsync(server.Client, key, 1, listed: [1]);
                     break;
                 case 1 when count <= 300:
                     // Unlimited open uploads would make each check slower than the last, without bound on a slow host.
-                    await CheckBed.PutPartsAsync(server.Client, key, 1);
+                    await IntegrityFixture.PutPartsAsync(server.Client, key, 1);
                     break;
                 case 2 or 3 or 4:
-                    await server.Client.DeleteObjectAsync(CheckBed.Bucket, key, Token);
+                    await server.Client.DeleteObjectAsync(IntegrityFixture.Bucket, key, Token);
                     break;
                 default:
-                    await CheckBed.PutAsync(server.Client, key, count, random.Next(100_000));
+                    await IntegrityFixture.PutAsync(server.Client, key, count, random.Next(100_000));
                     break;
             }
         }

@@ -17,8 +17,8 @@ public sealed class PacingTests
     public async Task Reading_waits_for_its_rate_and_saves_no_credit_for_long()
     {
         var time = new ObservedTimeProvider();
-        var pace = new Pace(bytesPerSecond: 1000, time);
-        var first = pace.SpendAsync(1500, Token).AsTask();
+        var pace = new Throttle(bytesPerSecond: 1000, time);
+        var first = pace.WaitAsync(1500, Token).AsTask();
         first.IsCompleted.ShouldBeFalse();
         time.Advance(TimeSpan.FromSeconds(1.4));
         first.IsCompleted.ShouldBeFalse();
@@ -27,9 +27,9 @@ public sealed class PacingTests
 
         // An hour without reading is no licence for 3.6 MB at once.
         time.Advance(TimeSpan.FromHours(1));
-        await pace.SpendAsync(1, Token);
-        pace.SpendAsync(2000, Token).AsTask().IsCompleted.ShouldBeFalse();
-        await new Pace(bytesPerSecond: 0, time).SpendAsync(long.MaxValue, Token);
+        await pace.WaitAsync(1, Token);
+        pace.WaitAsync(2000, Token).AsTask().IsCompleted.ShouldBeFalse();
+        await new Throttle(bytesPerSecond: 0, time).WaitAsync(long.MaxValue, Token);
     }
 
     [Fact]
@@ -73,15 +73,15 @@ public sealed class PacingTests
         time.WaitingTimers.ShouldBe(0);
     }
 
-    private static ServerPresence Alone(TimeProvider time)
-        => new(new MemoryMetadataStore(), new ReaderRegistry(), new NodeBoot(0, 1), time, NullLogger<ServerPresence>.Instance);
+    private static Heartbeat Alone(TimeProvider time)
+        => new(new MemoryMetadataStore(), new ReaderRegistry(), new NodeBoot(0, 1), time, NullLogger<Heartbeat>.Instance);
 
     private static async Task UntilAsync(Func<bool> condition, string transition)
     {
         var started = Stopwatch.GetTimestamp();
         while (!condition())
         {
-            Stopwatch.GetElapsedTime(started).ShouldBeLessThan(Patience.Limit, transition);
+            Stopwatch.GetElapsedTime(started).ShouldBeLessThan(TestTimeout.Limit, transition);
             await Task.Yield();
         }
     }

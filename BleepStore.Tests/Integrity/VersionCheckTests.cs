@@ -9,7 +9,7 @@ namespace BleepStore.Tests.Integrity;
 /// <summary>Noncurrent versions are checked as the current ones are: their bytes, their owner rows, their counters and their order.</summary>
 public sealed class VersionCheckTests : IDisposable
 {
-    private readonly CheckBed _bed = new();
+    private readonly IntegrityFixture _bed = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -25,21 +25,21 @@ public sealed class VersionCheckTests : IDisposable
         await _bed.ServeAsync(async client =>
         {
             await EnableAsync(client);
-            await CheckBed.PutPartsAsync(client, "key-0", 2, listed: [1, 2]);
-            await CheckBed.PutPartsAsync(client, "key-1", 3, listed: [1, 3]);
+            await IntegrityFixture.PutPartsAsync(client, "key-0", 2, listed: [1, 2]);
+            await IntegrityFixture.PutPartsAsync(client, "key-1", 3, listed: [1, 3]);
             for (var i = 0; i < 200; i++)
             {
                 var key = string.Create(CultureInfo.InvariantCulture, $"key-{random.Next(10)}");
                 switch (random.Next(6))
                 {
                     case 0:
-                        await client.DeleteObjectAsync(CheckBed.Bucket, key, Token);
+                        await client.DeleteObjectAsync(IntegrityFixture.Bucket, key, Token);
                         break;
-                    case 1 or 2 when (await client.ListVersionsAsync(new ListVersionsRequest { BucketName = CheckBed.Bucket, Prefix = key }, Token)).Versions is { Count: > 0 } some:
-                        await client.DeleteObjectAsync(CheckBed.Bucket, some[0].Key, some[random.Next(some.Count)].VersionId, Token);
+                    case 1 or 2 when (await client.ListVersionsAsync(new ListVersionsRequest { BucketName = IntegrityFixture.Bucket, Prefix = key }, Token)).Versions is { Count: > 0 } some:
+                        await client.DeleteObjectAsync(IntegrityFixture.Bucket, some[0].Key, some[random.Next(some.Count)].VersionId, Token);
                         break;
                     default:
-                        await CheckBed.PutAsync(client, key, i, random.Next(3) switch { 0 => 0, 1 => random.Next(5000), _ => random.Next(300_000) });
+                        await IntegrityFixture.PutAsync(client, key, i, random.Next(3) switch { 0 => 0, 1 => random.Next(5000), _ => random.Next(300_000) });
                         break;
                 }
             }
@@ -53,11 +53,11 @@ public sealed class VersionCheckTests : IDisposable
     public async Task A_damaged_old_version_is_found_by_its_version_id()
     {
         var id = await ServeTwoVersionsAsync();
-        CheckBed.FlipBit(_bed.BlobFiles()[0], 5000);
+        IntegrityFixture.FlipBit(_bed.BlobFiles()[0], 5000);
         foreach (var command in new[] { "scrub", "fsck --deep" })
         {
             var words = command.Split(' ');
-            var finding = (await _bed.CheckAsync(words[0], words[1..])).ShouldFind("blob-damaged", "key", CheckBed.BlobOf(_bed.BlobFiles()[0]));
+            var finding = (await _bed.CheckAsync(words[0], words[1..])).ShouldFind("blob-damaged", "key", IntegrityFixture.BlobOf(_bed.BlobFiles()[0]));
             finding["version_id"]!.GetValue<string>().ShouldBe(id);
         }
     }
@@ -77,7 +77,7 @@ public sealed class VersionCheckTests : IDisposable
     public async Task The_bytes_of_old_versions_count()
     {
         await ServeTwoVersionsAsync();
-        _bed.ExecuteSql(string.Create(CultureInfo.InvariantCulture, $"UPDATE bucket_counters SET bytes = bytes - {CheckBed.BlobBytes}"));
+        _bed.ExecuteSql(string.Create(CultureInfo.InvariantCulture, $"UPDATE bucket_counters SET bytes = bytes - {IntegrityFixture.BlobBytes}"));
         (await _bed.CheckAsync("fsck")).ShouldFind("counters-wrong");
         (await _bed.CheckAsync("fsck", "--repair")).ExitCode.ShouldBe(ExitCodes.Success);
         (await _bed.CheckAsync("fsck")).ShouldBeClean();
@@ -99,7 +99,7 @@ public sealed class VersionCheckTests : IDisposable
     {
         var id = await ServeTwoVersionsAsync();
         var newest = "";
-        await _bed.ServeAsync(async client => newest = (await client.GetObjectMetadataAsync(CheckBed.Bucket, "key", Token)).VersionId);
+        await _bed.ServeAsync(async client => newest = (await client.GetObjectMetadataAsync(IntegrityFixture.Bucket, "key", Token)).VersionId);
 
         // The rows change places.
         _bed.ExecuteSql(string.Create(
@@ -122,14 +122,14 @@ public sealed class VersionCheckTests : IDisposable
         await _bed.ServeAsync(async client =>
         {
             await EnableAsync(client);
-            await CheckBed.PutAsync(client, "key");
-            id = (await client.GetObjectMetadataAsync(CheckBed.Bucket, "key", Token)).VersionId;
-            await CheckBed.PutAsync(client, "key", seed: 2);
+            await IntegrityFixture.PutAsync(client, "key");
+            id = (await client.GetObjectMetadataAsync(IntegrityFixture.Bucket, "key", Token)).VersionId;
+            await IntegrityFixture.PutAsync(client, "key", seed: 2);
         });
         return id;
     }
 
     private static async Task EnableAsync(AmazonS3Client client)
         => await client.PutBucketVersioningAsync(
-            new PutBucketVersioningRequest { BucketName = CheckBed.Bucket, VersioningConfig = new S3BucketVersioningConfig { Status = VersionStatus.Enabled } }, Token);
+            new PutBucketVersioningRequest { BucketName = IntegrityFixture.Bucket, VersioningConfig = new S3BucketVersioningConfig { Status = VersionStatus.Enabled } }, Token);
 }

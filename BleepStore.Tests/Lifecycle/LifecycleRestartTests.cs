@@ -149,13 +149,13 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
 
     private static string KeyOf(int number) => number.ToString("d4", CultureInfo.InvariantCulture);
 
-    private LifecycleWork NewWork()
-        => new(Store, LifecycleSettings.Default, new LifecycleCounts(), NoCrashPoints.Instance, _time, NullLogger<LifecycleWork>.Instance);
+    private LifecycleWorker NewWork()
+        => new(Store, LifecycleSettings.Default, new LifecycleCounts(), NoCrashPoints.Instance, _time, NullLogger<LifecycleWorker>.Instance);
 
     /// <summary>A process that ends as soon as its place is as wanted.</summary>
     private Task CutOffAsync(Predicate<LifecyclePlace> isWanted) => StepAsync(NewWork(), isWanted);
 
-    private async Task StepAsync(LifecycleWork work, Predicate<LifecyclePlace> isWanted, int steps = 100)
+    private async Task StepAsync(LifecycleWorker work, Predicate<LifecyclePlace> isWanted, int steps = 100)
     {
         for (var step = 0; step < steps; step++)
         {
@@ -168,7 +168,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
         }
     }
 
-    private async Task PassAsync(LifecycleWork? work = null)
+    private async Task PassAsync(LifecycleWorker? work = null)
     {
         work ??= NewWork();
         while (await work.RunBatchAsync(Cancellation))

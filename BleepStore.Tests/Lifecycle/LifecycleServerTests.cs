@@ -58,7 +58,7 @@ public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<
             "<LifecycleConfiguration><Rule><ID>r</ID><Prefix>old/</Prefix><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>");
         // It is counted a moment after it is gone.
         var counts = host.Services.GetRequiredService<LifecycleCounts>();
-        using var limit = new CancellationTokenSource(Patience.Limit);
+        using var limit = new CancellationTokenSource(TestTimeout.Limit);
         while (counts.Of(LifecycleAction.Expire) == 0)
         {
             limit.IsCancellationRequested.ShouldBeFalse("the object did not expire");

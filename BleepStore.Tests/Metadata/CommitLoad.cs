@@ -5,7 +5,7 @@ using System.Globalization;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Commands against a large store, and how long each waited for its commit.</summary>
-internal sealed class CommitLoad(SqliteTestBed bed, ScaleKeys keys)
+internal sealed class CommitLoad(SqliteFixture bed, ScaleKeys keys)
 {
     private const int KeysOfDelete = 1000;
 

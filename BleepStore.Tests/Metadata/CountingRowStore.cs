@@ -13,7 +13,7 @@ internal sealed class CountingRowStore(IRowStore inner) : IRowStore
 
     public RowLimits Limits => inner.Limits;
 
-    public bool HasOneServer => inner.HasOneServer;
+    public bool IsExclusive => inner.IsExclusive;
 
     /// <summary>Says what was asked since the last call.</summary>
     public string Take()

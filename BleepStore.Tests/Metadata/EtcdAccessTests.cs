@@ -24,7 +24,7 @@ public sealed class EtcdAccessTests
         var (authority, certificate, key) = certificates.Write(directory.Path);
         await using var server = await EtcdServer.StartWithTlsAsync(authority, certificate, key);
         var access = Load(("endpoints", server.Endpoint.ToString()), ("ca_file", authority), ("cert_file", certificate), ("key_file", key), ("username", "root"), ("password", "right"));
-        using (var nobody = new EtcdMembers(access with { User = null }, TimeProvider.System))
+        using (var nobody = new EtcdFailoverClient(access with { User = null }, TimeProvider.System))
         {
             await AskAsync(nobody, "UserAdd", "root", "right");
             await AskAsync(nobody, "RoleAdd", "root");
@@ -37,7 +37,7 @@ public sealed class EtcdAccessTests
         position.ShouldNotBeNull();
 
         // All of a user's tokens end with a new password, be it the same.
-        using (var root = new EtcdMembers(access, TimeProvider.System))
+        using (var root = new EtcdFailoverClient(access, TimeProvider.System))
             await AskAsync(root, "UserChangePassword", "root", "right");
         var heads = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => log.FindHeadAsync(Token).AsTask()));
         heads.ShouldAllBe(head => head!.Version == position.Value);
@@ -65,13 +65,13 @@ public sealed class EtcdAccessTests
     {
         var environment = settings.ToDictionary(static setting => "BLEEPSTORE__METADATA__ETCD__" + setting.Key.ToUpperInvariant(), static setting => setting.Value);
         environment["BLEEPSTORE__METADATA__ENGINE"] = "etcd";
-        return ConfigurationLoader.Load(file: null, environment, new Dictionary<string, SourcedValue>()).Metadata.Etcd.Place!;
+        return ConfigurationLoader.Load(file: null, environment, new Dictionary<string, SourcedValue>()).Metadata.Etcd.External!;
     }
 
-    private static Task<byte[]> AskAsync(EtcdMembers members, string method, params string[] texts)
+    private static Task<byte[]> AskAsync(EtcdFailoverClient members, string method, params string[] texts)
     {
         // Messages with nothing but texts, numbered from one.
         byte[] message = [.. texts.SelectMany((text, index) => (byte[])[(byte)(((index + 1) << 3) | 2), (byte)text.Length, .. Encoding.UTF8.GetBytes(text)])];
-        return members.AskAsync((invoker, options) => invoker.AsyncUnaryCall(new Method<byte[], byte[]>(MethodType.Unary, "etcdserverpb.Auth", method, Bytes, Bytes), host: null, options, message), isCommit: false, Token);
+        return members.SendAsync((invoker, options) => invoker.AsyncUnaryCall(new Method<byte[], byte[]>(MethodType.Unary, "etcdserverpb.Auth", method, Bytes, Bytes), host: null, options, message), isCommit: false, Token);
     }
 }

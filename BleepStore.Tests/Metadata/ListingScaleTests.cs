@@ -57,7 +57,7 @@ public sealed class ListingScaleTests(ITestOutputHelper output)
 
     private static async Task<List<(string Name, int Steps, int Pages)>> WorkAsync(int count)
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         var keys = new ScaleKeys(count);
         await keys.PutAsync(bed, Cancellation);
         await keys.AddDeleteMarkersAsync(bed);
@@ -72,7 +72,7 @@ public sealed class ListingScaleTests(ITestOutputHelper output)
 
     private async Task<List<(string Name, TimeSpan Quiet, TimeSpan Written)>> MeasureAsync(int count, string? path)
     {
-        await using var bed = await new SqliteTestBed(SqliteTestBed.AsServed, path).WithBucketAsync();
+        await using var bed = await new SqliteFixture(SqliteFixture.AsServed, path).WithBucketAsync();
         var keys = new ScaleKeys(count);
         var clock = Stopwatch.StartNew();
         await keys.PutAsync(bed, Cancellation);
@@ -100,7 +100,7 @@ public sealed class ListingScaleTests(ITestOutputHelper output)
         return [.. Pages(keys).Select((page, index) => (page.Name, quiet[index], written[index]))];
     }
 
-    private static double Size(SqliteTestBed bed) => new FileInfo(bed.File("metadata.db")).Length / (double)(1 << 20);
+    private static double Size(SqliteFixture bed) => new FileInfo(bed.File("metadata.db")).Length / (double)(1 << 20);
 
     private void Say(FormattableString line)
     {

@@ -35,7 +35,7 @@ public sealed class LostCommitTests
     [InlineData(6, true, 3)]
     public async Task Every_write_follows_the_one_that_it_names(int seed, bool isBad, int servers)
     {
-        var database = new UnsteadyRows(seed, isBad);
+        var database = new FaultyRowStore(seed, isBad);
         var stores = new List<IMetadataStore>();
         for (var server = 0; server < servers; server++)
         {

@@ -16,7 +16,7 @@ public sealed class MetadataFigures
     public async Task Figures_of_commands_listings_and_lookups()
     {
         var path = Environment.GetEnvironmentVariable("BLEEPSTORE_FIGURES_DIR");
-        await using var bed = await new SqliteTestBed(SqliteTestBed.AsServed, path is null ? null : Path.Combine(path, "figures")).WithBucketAsync();
+        await using var bed = await new SqliteFixture(SqliteFixture.AsServed, path is null ? null : Path.Combine(path, "figures")).WithBucketAsync();
         await PutsAsync(bed, "warm", writers: 32, seconds: 2);
         foreach (var writers in new[] { 1, 32, 128 })
         {
@@ -45,11 +45,11 @@ public sealed class MetadataFigures
         Say($"FindObject: {lookup:n2} us CPU; FindBucket: {bucket:n2} us CPU");
     }
 
-    private static async Task ListAsync(SqliteTestBed bed, string delimiter, string? after)
+    private static async Task ListAsync(SqliteFixture bed, string delimiter, string? after)
         => await bed.Store.ListObjectsAsync(
             bed.BucketId, new ListQuery("list/", delimiter, after, 1000), Cancellation);
 
-    private static async Task<(long Puts, double CpuMicroseconds, int Commits)> PutsAsync(SqliteTestBed bed, string prefix, int writers,
+    private static async Task<(long Puts, double CpuMicroseconds, int Commits)> PutsAsync(SqliteFixture bed, string prefix, int writers,
         int seconds)
     {
         var (count, commits) = (0L, bed.Commits);

@@ -11,13 +11,13 @@ public sealed class RowCacheTests
     [Fact]
     public void A_row_is_kept_until_it_changes()
     {
-        _cache.Keep("a", "1", _cache.Epoch);
-        _cache.Keep("b", "1", _cache.Epoch);
-        _cache.Change("a");
+        _cache.Add("a", "1", _cache.Epoch);
+        _cache.Add("b", "1", _cache.Epoch);
+        _cache.MarkChanged("a");
         _cache.TryFind("a", out var before).ShouldBeTrue("what is not committed changes nothing");
         before.ShouldBe("1");
 
-        _cache.ForgetChanged();
+        _cache.InvalidateChanged();
 
         _cache.TryFind("a", out _).ShouldBeFalse();
         _cache.TryFind("b", out _).ShouldBeTrue();
@@ -27,13 +27,13 @@ public sealed class RowCacheTests
     public void A_row_that_was_read_before_a_commit_is_not_kept_after_it()
     {
         var epoch = _cache.Epoch;
-        _cache.Change("a");
-        _cache.ForgetChanged();
+        _cache.MarkChanged("a");
+        _cache.InvalidateChanged();
 
-        _cache.Keep("a", "old", epoch);
+        _cache.Add("a", "old", epoch);
 
         _cache.TryFind("a", out _).ShouldBeFalse();
-        _cache.Keep("a", "new", _cache.Epoch);
+        _cache.Add("a", "new", _cache.Epoch);
         _cache.TryFind("a", out var row).ShouldBeTrue();
         row.ShouldBe("new");
     }
@@ -43,7 +43,7 @@ public sealed class RowCacheTests
     {
         for (var number = 0; number < 100; number++)
         {
-            _cache.Keep(Text(number), "row", _cache.Epoch);
+            _cache.Add(Text(number), "row", _cache.Epoch);
             Enumerable.Range(0, 100).Count(other => _cache.TryFind(Text(other), out _)).ShouldBeInRange(1, 3);
         }
     }

@@ -27,7 +27,7 @@ internal sealed class ScaleKeys(int count)
     };
 
     /// <summary>Puts every key by a command of its own.</summary>
-    public async Task PutAsync(SqliteTestBed bed, CancellationToken cancellationToken)
+    public async Task PutAsync(SqliteFixture bed, CancellationToken cancellationToken)
     {
         foreach (var numbers in Enumerable.Range(0, count).Chunk(Pipelined))
         {
@@ -39,7 +39,7 @@ internal sealed class ScaleKeys(int count)
     /// Adds one delete marker a flat key, and as many again between them. The rows are written while the store is closed, which takes less long
     /// than commands.
     /// </summary>
-    public async Task AddDeleteMarkersAsync(SqliteTestBed bed)
+    public async Task AddDeleteMarkersAsync(SqliteFixture bed)
     {
         await bed.ChangeClosedAsync(database => database.Execute(string.Create(
             CultureInfo.InvariantCulture,

@@ -25,7 +25,7 @@ public sealed class SharedCostTests
         await using var server = await DynamoServer.StartAsync();
         var rows = new CountingRowStore(await DynamoRowStore.OpenAsync(new DynamoOptions("t", "us-east-1", server.Endpoint.ToString(), new BasicAWSCredentials("test", "test")), Token));
         var metadata = await SharedMetadataStore.OpenAsync(
-            rows, new SharedStoreOptions { KnownRowsAge = TimeSpan.FromHours(1) }, crashPoint: null, SharedEngines.FailTheTest, Token);
+            rows, new SharedStoreOptions { CacheTtl = TimeSpan.FromHours(1) }, crashPoint: null, SharedEngines.FailTheTest, Token);
 
         // What works beside the requests asks too.
         await using var host = await S3TestHost.StartAsync(TestEngines.Memory, metadata, services => services.RemoveAll<IHostedService>(), domains: []);

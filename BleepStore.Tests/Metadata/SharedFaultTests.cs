@@ -30,7 +30,7 @@ public sealed class SharedFaultTests
         using var client = host.Client();
         await client.PutBucketAsync(Bucket, Token);
         var chance = new Random(20261224);
-        server.Breakage = _ =>
+        server.FaultInjector = _ =>
         {
             lock (chance)
                 return chance.Next(3) == 0 ? fault : null;
@@ -41,7 +41,7 @@ public sealed class SharedFaultTests
             (await client.GetObjectMetadataAsync(Bucket, Name(index), Token)).ContentLength.ShouldBe(5);
         }
 
-        server.Breakage = null;
+        server.FaultInjector = null;
         (await client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = Bucket }, Token)).KeyCount.ShouldBe(20);
         var bucket = (await host.Metadata.FindBucketAsync(Bucket, Token))!;
         (await host.Metadata.CountAsync(bucket.BucketId, Token)).Objects.ShouldBe(20);
@@ -57,11 +57,11 @@ public sealed class SharedFaultTests
         using var client = host.Client();
         await client.PutBucketAsync(Bucket, Token);
         await PutAsync(client, "before");
-        server.Breakage = _ => fault;
+        server.FaultInjector = _ => fault;
         (await Should.ThrowAsync<AmazonS3Exception>(() => PutAsync(client, "lost"))).StatusCode.ShouldBe(HttpStatusCode.ServiceUnavailable);
         (await Should.ThrowAsync<AmazonS3Exception>(() => client.GetObjectMetadataAsync(Bucket, "before", Token))).StatusCode.ShouldBe(HttpStatusCode.ServiceUnavailable);
 
-        server.Breakage = null;
+        server.FaultInjector = null;
         (await client.GetObjectMetadataAsync(Bucket, "before", Token)).ContentLength.ShouldBe(5);
         await PutAsync(client, "after");
         (await client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = Bucket }, Token)).S3Objects.Select(found => found.Key).ShouldBe(["after", "before"]);
@@ -70,7 +70,7 @@ public sealed class SharedFaultTests
     private static async Task<S3TestHost> StartAsync(DynamoServer server, TimeSpan patience)
     {
         var rows = await DynamoRowStore.OpenAsync(new DynamoOptions("t", "us-east-1", server.Endpoint.ToString(), new BasicAWSCredentials("test", "test")), Token);
-        var metadata = await SharedMetadataStore.OpenAsync(rows, new SharedStoreOptions { Patience = patience }, crashPoint: null, SharedEngines.FailTheTest, Token);
+        var metadata = await SharedMetadataStore.OpenAsync(rows, new SharedStoreOptions { RetryTimeout = patience }, crashPoint: null, SharedEngines.FailTheTest, Token);
         return await S3TestHost.StartAsync(TestEngines.Memory, metadata, configure: null, domains: []);
     }
 

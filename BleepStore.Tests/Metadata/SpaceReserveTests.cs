@@ -57,7 +57,7 @@ public sealed class SpaceReserveTests : IDisposable
                 File.WriteAllBytes(FilePath, bytes);
                 break;
             case "preallocated":
-                DirectoryLock.CreatePrivate(FilePath, FileShare.None, Size).Dispose();
+                MetadataFiles.CreatePrivate(FilePath, FileShare.None, Size).Dispose();
                 break;
             default:
                 File.WriteAllBytes(FilePath, bytes[..(Size / 2)]);
@@ -80,7 +80,7 @@ public sealed class SpaceReserveTests : IDisposable
     private void Renew()
     {
         using var reserve = new SpaceReserve(_directory.Path, Size);
-        reserve.Renew();
+        reserve.Initialize();
         reserve.IsMissing.ShouldBeFalse();
         reserve.WaitUntilFilled();
         SpaceFiller.IsFilled(FilePath, Size).ShouldBeTrue();

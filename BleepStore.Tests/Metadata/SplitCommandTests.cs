@@ -24,12 +24,12 @@ public sealed class SplitCommandTests : StoreTest<MemoryEngine>
         var expiration = new Expiration(ExpirationKind.Current, Put("key").Object);
         var command = new ExpireObjects { Time = Now(), Bucket = Bucket, BucketId = BucketId, Rules = "", Expirations = [expiration, expiration], Event = Event("e") };
 
-        command.Divide(rows: 1).ShouldNotBeNull().Commands.Cast<ExpireObjects>().Select(part => part.Event!.Id).ShouldBe(["e", "e-p1"]);
+        command.Split(rows: 1).ShouldNotBeNull().Commands.Cast<ExpireObjects>().Select(part => part.Event!.Id).ShouldBe(["e", "e-p1"]);
     }
 
     private async Task ExecuteInPartsAsync<T>(MetadataCommand<T> command)
     {
-        foreach (var part in command.Divide(rows: 18).ShouldNotBeNull().Commands)
+        foreach (var part in command.Split(rows: 18).ShouldNotBeNull().Commands)
             await ExecuteAsync(part);
     }
 }

@@ -13,7 +13,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task Commands_that_wait_together_are_committed_together()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var before = bed.Commits;
         var puts = Enumerable.Range(0, 600).Select(number => bed.PutAsync("key-" + number)).ToList();
@@ -27,7 +27,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_batch_ends_where_its_bytes_end()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var before = bed.Commits;
         var puts = Enumerable.Range(0, 10).Select(number => bed.PutAsync("key-" + number, inlineBytes: 1 << 20)).ToList();
@@ -41,7 +41,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_batch_ends_where_its_time_ends()
     {
-        await using var bed = await new SqliteTestBed(options => options with { BatchTime = TimeSpan.Zero }).WithBucketAsync();
+        await using var bed = await new SqliteFixture(options => options with { BatchTime = TimeSpan.Zero }).WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var before = bed.Commits;
         var puts = Enumerable.Range(0, 20).Select(number => bed.PutAsync("key-" + number)).ToList();
@@ -56,7 +56,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_small_command_waits_for_one_large_one_at_most()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var large = Enumerable.Range(0, 5)
             .Select(number => bed.Store.ExecuteAsync(bed.Delete(Enumerable.Range(0, 1000).Select(key => $"{number}-{key}")), Cancellation).AsTask())
@@ -76,7 +76,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_command_that_throws_harms_no_other_of_its_batch()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var first = bed.PutAsync("first");
         var broken = bed.Store.ExecuteAsync(new Broken { Time = DateTimeOffset.UnixEpoch, BucketId = bed.BucketId }, Cancellation).AsTask();
@@ -95,7 +95,7 @@ public sealed class SqliteCommitterTests
     public async Task A_command_that_throws_after_the_time_of_its_batch_was_up_repeats_nothing_that_was_committed()
     {
         var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
-        await using var bed = await new SqliteTestBed(options => options with { Time = time }).WithBucketAsync();
+        await using var bed = await new SqliteFixture(options => options with { Time = time }).WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var before = bed.Commits;
         var commands = new[] { "a", "b", "slow", "c", "broken", "d", "e" }.Select(name => new Counted
@@ -122,7 +122,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_value_that_cannot_be_bound_harms_no_later_command_or_query()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         const string HalfOfAPair = "\uD800";
 
         await Should.ThrowAsync<EncoderFallbackException>(() => bed.PutAsync(HalfOfAPair));
@@ -135,12 +135,12 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task An_input_error_outside_the_commit_fails_its_command_alone()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         var read = new Broken
         {
             Time = DateTimeOffset.UnixEpoch,
             BucketId = bed.BucketId,
-            Error = new SqliteEngineException(raw.SQLITE_IOERR_READ, "injected")
+            Error = new SqliteException(raw.SQLITE_IOERR_READ, "injected")
         };
 
         var error = await Should.ThrowAsync<MetadataUnavailableException>(async () => await bed.Store.ExecuteAsync(read, Cancellation));
@@ -156,10 +156,10 @@ public sealed class SqliteCommitterTests
     [InlineData(raw.SQLITE_IOERR_WRITE)]
     public async Task An_input_error_of_the_commit_itself_ends_the_process_with_one_line(int code)
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var puts = Enumerable.Range(0, 3).Select(number => bed.PutAsync("key-" + number)).ToList();
-        bed.Breakage = () => new SqliteEngineException(code, "injected");
+        bed.Breakage = () => new SqliteException(code, "injected");
         bed.LetGo();
 
         var unknown = 0;
@@ -177,11 +177,11 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_failed_sync_leaves_the_outcome_of_the_whole_batch_unknown()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var puts = Enumerable.Range(0, 3).Select(number => bed.PutAsync("key-" + number)).ToList();
         var commits = 0;
-        bed.Breakage = () => commits++ == 0 ? null : new SqliteEngineException(raw.SQLITE_IOERR_FSYNC, "injected");
+        bed.Breakage = () => commits++ == 0 ? null : new SqliteException(raw.SQLITE_IOERR_FSYNC, "injected");
         bed.LetGo();
 
         foreach (var put in puts)
@@ -193,7 +193,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_command_that_is_cancelled_before_its_turn_leaves_and_one_that_was_taken_stays()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         using var source = new CancellationTokenSource();
         await bed.HoldAsync(Cancellation);
         var waiting = bed.Store.ExecuteAsync(bed.NewPut("waiting"), source.Token).AsTask();
@@ -211,7 +211,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task More_commands_than_the_queue_holds_are_refused_at_once()
     {
-        await using var bed = await new SqliteTestBed(options => options with { QueueLimit = 2 }).WithBucketAsync();
+        await using var bed = await new SqliteFixture(options => options with { QueueLimit = 2 }).WithBucketAsync();
         await bed.HoldAsync(Cancellation);
         var waiting = new[] { bed.PutAsync("a"), bed.PutAsync("b") };
 
@@ -225,7 +225,7 @@ public sealed class SqliteCommitterTests
     [Fact]
     public async Task A_refusal_costs_no_transaction_on_disk_and_no_sequence()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key");
         var (sequence, journal) = (bed.Store.PublishedSequence, new FileInfo(bed.File("metadata.db-wal")).Length);
 

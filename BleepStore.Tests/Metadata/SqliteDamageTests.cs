@@ -115,18 +115,18 @@ public sealed class SqliteDamageTests(ITestOutputHelper output)
         }
 
         Exception? error = null;
-        await Patience.UntilAsync(async () => (error = await Record.ExceptionAsync(() => bed.Store.CheckHealthAsync(Cancellation).AsTask())) is not null);
+        await TestTimeout.UntilAsync(async () => (error = await Record.ExceptionAsync(() => bed.Store.CheckHealthAsync(Cancellation).AsTask())) is not null);
         error.ShouldBeOfType<MetadataUnavailableException>().Message.ShouldContain(foundBy == "scan" ? "page" : "malformed");
     }
 
-    private static async Task<SqliteTestBed> FilledAsync()
+    private static async Task<SqliteFixture> FilledAsync()
     {
-        var bed = await new SqliteTestBed().WithBucketAsync();
+        var bed = await new SqliteFixture().WithBucketAsync();
         await Task.WhenAll(Enumerable.Range(0, Keys).Select(number => bed.PutAsync(KeyOf(number), inlineBytes: number % 2 * 100)));
         return bed;
     }
 
-    private static async Task ListAsync(SqliteTestBed bed)
+    private static async Task ListAsync(SqliteFixture bed)
     {
         await Describe.StoreAsync(bed.Store, Cancellation);
         for (var number = 0; number < Keys; number++)

@@ -17,7 +17,7 @@ public sealed class SqliteFullDiskTests
     [Fact]
     public async Task A_store_that_is_full_refuses_whole_commands_and_can_be_emptied()
     {
-        await using var bed = await new SqliteTestBed(options => options with { MaxPageCount = 400 }).WithBucketAsync();
+        await using var bed = await new SqliteFixture(options => options with { MaxPageCount = 400 }).WithBucketAsync();
         var stored = await FillAsync(bed, concurrent: 8);
         stored.Count.ShouldBeGreaterThan(20);
         (await bed.Store.CountAsync(bed.BucketId, Cancellation)).Objects.ShouldBe(stored.Count, "what was refused left nothing");
@@ -34,13 +34,13 @@ public sealed class SqliteFullDiskTests
     {
         var free = 1L << 30;
         var breaks = 0;
-        await using var bed = await new SqliteTestBed(options => options with { ReserveBytes = 1 << 20, MeasureFreeBytes = () => free })
+        await using var bed = await new SqliteFixture(options => options with { ReserveBytes = 1 << 20, MeasureFreeBytes = () => free })
             .WithBucketAsync();
         await bed.PutAsync("old", inlineBytes: 1000);
         File.Exists(bed.File("reserve")).ShouldBeTrue();
         bed.Store.FreeBytes.ShouldBe(1L << 30);
         free = 0;
-        bed.Breakage = () => breaks++ == 0 ? new SqliteEngineException(raw.SQLITE_FULL, "injected") : null;
+        bed.Breakage = () => breaks++ == 0 ? new SqliteException(raw.SQLITE_FULL, "injected") : null;
 
         await Should.ThrowAsync<MetadataFullException>(() => bed.PutAsync("new"));
         File.Exists(bed.File("reserve")).ShouldBeFalse();
@@ -62,7 +62,7 @@ public sealed class SqliteFullDiskTests
         const string rules = "<LifecycleConfiguration><Rule><ID>all</ID><Status>Enabled</Status><Filter/><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>";
         var free = 1L << 30;
         var breaks = 0;
-        await using var bed = await new SqliteTestBed(options => options with { ReserveBytes = 1 << 20, MeasureFreeBytes = () => free })
+        await using var bed = await new SqliteFixture(options => options with { ReserveBytes = 1 << 20, MeasureFreeBytes = () => free })
             .WithBucketAsync();
         await bed.PutAsync("old");
         await bed.Store.ExecuteAsync(
@@ -76,10 +76,10 @@ public sealed class SqliteFullDiskTests
             },
             Cancellation);
         free = 0;
-        bed.Breakage = () => breaks++ == 0 ? new SqliteEngineException(raw.SQLITE_FULL, "injected") : null;
+        bed.Breakage = () => breaks++ == 0 ? new SqliteException(raw.SQLITE_FULL, "injected") : null;
         await Should.ThrowAsync<MetadataFullException>(() => bed.PutAsync("new"));
-        var work = new LifecycleWork(
-            bed.Store, LifecycleSettings.Default, new LifecycleCounts(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<LifecycleWork>.Instance);
+        var work = new LifecycleWorker(
+            bed.Store, LifecycleSettings.Default, new LifecycleCounts(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<LifecycleWorker>.Instance);
 
         while (await work.RunBatchAsync(Cancellation))
         {
@@ -94,11 +94,11 @@ public sealed class SqliteFullDiskTests
     {
         var free = 1L << 30;
         var breaks = 0;
-        await using var bed = await new SqliteTestBed(options => options with { ReserveBytes = 1 << 20, MeasureFreeBytes = () => free })
+        await using var bed = await new SqliteFixture(options => options with { ReserveBytes = 1 << 20, MeasureFreeBytes = () => free })
             .WithBucketAsync();
         await bed.PutAsync("old");
         free = 0;
-        bed.Breakage = () => breaks++ == 0 ? new SqliteEngineException(raw.SQLITE_FULL, "injected") : null;
+        bed.Breakage = () => breaks++ == 0 ? new SqliteException(raw.SQLITE_FULL, "injected") : null;
 
         (await bed.Store.ExecuteAsync(bed.Delete(["old"]), Cancellation))[0].IsDone.ShouldBeTrue();
 
@@ -110,7 +110,7 @@ public sealed class SqliteFullDiskTests
     {
         using var mount = SmallFileSystem.TryMount(sizeMiB: 24);
         Assert.SkipWhen(mount is null, "Mounting a small file system needs root.");
-        await using var bed = await new SqliteTestBed(
+        await using var bed = await new SqliteFixture(
             options => options with { ReserveBytes = 4 << 20, JournalSoftLimitBytes = 1 << 20 }, Path.Combine(mount.Path, "meta"))
                 .WithBucketAsync();
         for (var round = 0; round < 2; round++)
@@ -143,7 +143,7 @@ public sealed class SqliteFullDiskTests
     }
 
     /// <summary>Puts objects of 16 KiB until one is refused for want of room; the answer is what was stored.</summary>
-    private static async Task<List<string>> FillAsync(SqliteTestBed bed, int concurrent)
+    private static async Task<List<string>> FillAsync(SqliteFixture bed, int concurrent)
     {
         var stored = new List<string>();
         var full = false;

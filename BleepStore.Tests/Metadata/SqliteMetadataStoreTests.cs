@@ -16,7 +16,7 @@ public sealed class SqliteMetadataStoreTests
     [Fact]
     public async Task Everything_is_there_after_a_restart()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key", inlineBytes: 100);
         await bed.PutAsync("key");
         var before = await Describe.StoreAsync(bed.Store, Cancellation);
@@ -33,7 +33,7 @@ public sealed class SqliteMetadataStoreTests
     [Fact]
     public async Task A_killed_process_s_journal_is_read_by_the_next()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key");
         using var copy = new TemporaryDirectory();
         foreach (var name in new[] { "metadata.db", "metadata.db-wal" })
@@ -51,7 +51,7 @@ public sealed class SqliteMetadataStoreTests
     [InlineData(false)]
     public async Task A_store_opened_for_reading_alone_shows_everything_and_takes_no_command(bool wasKilled)
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key", inlineBytes: 100);
         var before = await Describe.StoreAsync(bed.Store, Cancellation);
         var sequence = bed.Store.PublishedSequence;
@@ -99,7 +99,7 @@ public sealed class SqliteMetadataStoreTests
     [Fact]
     public async Task A_second_opener_is_refused_and_told_who_holds_the_directory()
     {
-        await using var bed = new SqliteTestBed();
+        await using var bed = new SqliteFixture();
 
         Should.Throw<MetadataUnavailableException>(bed.Open).Message.ShouldContain($"in use by process {Environment.ProcessId}");
 
@@ -115,7 +115,7 @@ public sealed class SqliteMetadataStoreTests
             return;
         }
 
-        await using var bed = await new SqliteTestBed(options => options with { ReserveBytes = 65536 }).WithBucketAsync();
+        await using var bed = await new SqliteFixture(options => options with { ReserveBytes = 65536 }).WithBucketAsync();
 
         File.GetUnixFileMode(bed.Options.Path).ShouldBe(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         foreach (var file in Directory.GetFiles(bed.Options.Path))
@@ -130,7 +130,7 @@ public sealed class SqliteMetadataStoreTests
     [InlineData("PRAGMA application_id=77", "belongs to another application")]
     public async Task A_newer_or_foreign_file_is_refused(string change, string message)
     {
-        await using var bed = new SqliteTestBed();
+        await using var bed = new SqliteFixture();
         await bed.Store.DisposeAsync();
         using (var database = SqliteDatabase.Open(bed.File("metadata.db"), TimeSpan.Zero))
         {
@@ -190,7 +190,7 @@ public sealed class SqliteMetadataStoreTests
     [Fact]
     public async Task A_file_that_is_no_database_is_refused_and_left_alone()
     {
-        await using var bed = new SqliteTestBed();
+        await using var bed = new SqliteFixture();
         await bed.Store.DisposeAsync();
         var bytes = Enumerable.Repeat((byte)'x', 8192).ToArray();
         await File.WriteAllBytesAsync(bed.File("metadata.db"), bytes, Cancellation);
@@ -202,7 +202,7 @@ public sealed class SqliteMetadataStoreTests
     [Fact]
     public async Task The_database_is_durable_by_its_own_words()
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         using var database = SqliteDatabase.Open(bed.File("metadata.db"), TimeSpan.FromSeconds(1));
 
         database.QueryInt64("PRAGMA auto_vacuum").ShouldBe(2, "incremental");
@@ -215,7 +215,7 @@ public sealed class SqliteMetadataStoreTests
     public async Task The_journal_stays_near_its_soft_limit_while_readers_read()
     {
         const long SoftLimit = 256 * 1024;
-        await using var bed = await new SqliteTestBed(options => options with { JournalSoftLimitBytes = SoftLimit }).WithBucketAsync();
+        await using var bed = await new SqliteFixture(options => options with { JournalSoftLimitBytes = SoftLimit }).WithBucketAsync();
         for (var round = 0; round < 60; round++)
         {
             var puts = Enumerable.Range(0, 32).Select(number => bed.PutAsync($"key-{round}-{number}", inlineBytes: 2000)).ToList();
@@ -231,7 +231,7 @@ public sealed class SqliteMetadataStoreTests
     [Fact]
     public async Task A_closed_store_says_so()
     {
-        var bed = await new SqliteTestBed().WithBucketAsync();
+        var bed = await new SqliteFixture().WithBucketAsync();
         await bed.DisposeAsync();
 
         (await Should.ThrowAsync<MetadataUnavailableException>(() => bed.PutAsync("key"))).OutcomeUnknown.ShouldBeFalse();

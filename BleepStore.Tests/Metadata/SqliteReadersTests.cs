@@ -5,7 +5,7 @@ namespace BleepStore.Tests.Metadata;
 /// <summary>That a few queries run at once, and that the others wait without a thread and may give up.</summary>
 public sealed class SqliteReadersTests : IAsyncDisposable
 {
-    private readonly SqliteTestBed _bed = new();
+    private readonly SqliteFixture _bed = new();
     private readonly SqliteReaders<SqliteQueries> _readers;
     private readonly ManualResetEventSlim _go = new();
     private readonly SemaphoreSlim _running = new(0);
@@ -32,7 +32,7 @@ public sealed class SqliteReadersTests : IAsyncDisposable
 
         waiting.IsCompleted.ShouldBeFalse();
         _go.Set();
-        (await waiting.WaitAsync(Patience.Limit, TestContext.Current.CancellationToken)).ShouldBe(7);
+        (await waiting.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken)).ShouldBe(7);
         (await Task.WhenAll(held)).ShouldAllBe(answer => answer == 1);
     }
 
@@ -72,7 +72,7 @@ public sealed class SqliteReadersTests : IAsyncDisposable
             TaskScheduler.Default).Unwrap()).ToArray();
         for (var number = 0; number < Turns; number++)
         {
-            (await _running.WaitAsync(Patience.Limit, TestContext.Current.CancellationToken)).ShouldBeTrue();
+            (await _running.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken)).ShouldBeTrue();
         }
 
         return held;

@@ -76,7 +76,7 @@ public sealed class PostgresEngine : IRowEngine
     }
 
     private async Task<IRowStore> OpenRowsAsync()
-        => await PostgresRowStore.OpenAsync((await SharedDatabases.GetPostgresAsync()).ConnectionString, _schema, CancellationToken.None);
+        => await PostgresRowStore.OpenAsync((await SharedServers.GetPostgresAsync()).ConnectionString, _schema, CancellationToken.None);
 }
 
 /// <summary>Stores in tables of one imitation of DynamoDB, or of the server that <c>BLEEPSTORE_TEST_DYNAMODB</c> names.</summary>
@@ -97,7 +97,7 @@ public sealed class DynamoEngine : IRowEngine
             new DynamoOptions(
                 _table,
                 "us-east-1",
-                Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_DYNAMODB") ?? (await SharedDatabases.GetDynamoAsync()).Endpoint.ToString(),
+                Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_DYNAMODB") ?? (await SharedServers.GetDynamoAsync()).Endpoint.ToString(),
                 new BasicAWSCredentials("test", "test")),
             CancellationToken.None);
 }
@@ -116,7 +116,7 @@ public sealed class CosmosEngine : IRowEngine
     }
 
     private async Task<IRowStore> OpenRowsAsync()
-        => await CosmosRowStore.OpenAsync(new CosmosOptions((await SharedDatabases.GetCosmosAsync()).CosmosConnectionString, "bleepstore", _container), CancellationToken.None);
+        => await CosmosRowStore.OpenAsync(new CosmosOptions((await SharedServers.GetCosmosAsync()).CosmosConnectionString, "bleepstore", _container), CancellationToken.None);
 }
 
 /// <summary>Stores in collections of one imitation of Firestore.</summary>
@@ -133,7 +133,7 @@ public sealed class FirestoreEngine : IRowEngine
     }
 
     private async Task<IRowStore> OpenRowsAsync()
-        => new FirestoreRowStore(new FirestoreOptions("test", "(default)", _collection, CredentialsFile: null, $"127.0.0.1:{(await SharedDatabases.GetFirestoreAsync()).Port}"));
+        => new FirestoreRowStore(new FirestoreOptions("test", "(default)", _collection, CredentialsFile: null, $"127.0.0.1:{(await SharedServers.GetFirestoreAsync()).Port}"));
 }
 
 /// <summary>Stores below prefixes of one etcd.</summary>
@@ -150,7 +150,7 @@ public sealed class EtcdEngine : IRowEngine
     }
 
     private async Task<IRowStore> OpenRowsAsync()
-        => await EtcdRowStore.OpenAsync(new EtcdOptions([(await SharedDatabases.GetEtcdAsync()).Endpoint], _prefix), TimeProvider.System, CancellationToken.None);
+        => await EtcdRowStore.OpenAsync(new EtcdOptions([(await SharedServers.GetEtcdAsync()).Endpoint], _prefix), TimeProvider.System, CancellationToken.None);
 }
 
 /// <summary>Stores of machines that follow one log, each opened one on a machine of its own.</summary>
@@ -168,7 +168,7 @@ public sealed class ReplicatedEngine : IRowEngine
 
     private Task<IRowStore> OpenRowsAsync()
         => Task.FromResult<IRowStore>(ReplicatedRowStore.Open(
-            _log, new NoOthers(), Path.Join(_machines.Path, $"{Interlocked.Increment(ref _lastMachine)}"), mostCommits: null, TimeProvider.System, static _ => { }));
+            _log, new NoPeerReplicas(), Path.Join(_machines.Path, $"{Interlocked.Increment(ref _lastMachine)}"), maxCommits: null, TimeProvider.System, static _ => { }));
 }
 
 /// <summary>Opens shared stores for tests.</summary>

@@ -27,7 +27,7 @@ public sealed class VersionScaleTests(ITestOutputHelper output)
 
     private static async Task<List<(string Name, int Steps, int Pages)>> WorkAsync(int count)
     {
-        await using var bed = await new SqliteTestBed().WithBucketAsync();
+        await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.Store.ExecuteAsync(
             new SetBucketVersioning { Time = DateTimeOffset.UnixEpoch, Bucket = "bucket", BucketId = bed.BucketId, IsEnabled = true }, Cancellation);
         var ids = new List<string>();

@@ -16,12 +16,12 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     private const string Forms = "Auth.FormSignatureTests Auth.VerifiedRequestTests";
     private const string Bodies = "Bodies.AwsStreamingVectorTests Bodies.BodyRejectionTests Bodies.RequestBodyTests Bodies.ChunkedBodyPropertyTests Bodies.KestrelBodyTests";
     private const string Lists = "Api.AclTests Access.OwnershipControlsTests Access.PublicAccessBlockTests";
-    private const string Access = "Auth.AccessRulesTests Access.AuthorizationAttackTests Access.PolicyAttackTests Access.BucketPolicyTests Access.CopiedTagsTests Access.CreateBucketRightsTests " + Lists;
+    private const string Access = "Auth.AccessRulesTests Access.AuthorizationAttackTests Access.PolicyAttackTests Access.BucketPolicyTests Access.TagCopyAuthorizerTests Access.CreateBucketRightsTests " + Lists;
     private const string Versions = "Api.MemoryVersioningTests Api.MemoryVersionSubresourceTests Api.MemoryCopyTests Api.MemoryObjectWriteTests";
 
     [Fact]
     public Task Every_change_of_the_heart_of_the_policy_engine_is_noticed()
-        => NoticeAsync(["Rules.Policies.PolicyDocument.Decide", "Rules.Policies.PolicyStatement.Match", "Rules.Policies.PolicyPatterns.Matches"], "Policies.PolicyDocumentTests Policies.PolicyParserTests", workers: 1);
+        => NoticeAsync(["Rules.Policies.PolicyDocument.Evaluate", "Rules.Policies.PolicyStatement.Match", "Rules.Policies.PolicyPatterns.Matches"], "Policies.PolicyDocumentTests Policies.PolicyParserTests", workers: 1);
 
     [Fact]
     public Task Every_change_of_the_heart_of_the_signer_is_noticed() => NoticeAsync(["Authentication.Signatures.SignatureV4.Matches"], "Auth.AwsExampleTests Auth.FormSignatureTests Auth.SignedFormsTests", workers: 1);
@@ -51,12 +51,12 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Wire.Bodies.ChunkTrailers.", Bodies)]
     [InlineData("Wire.Bodies.RequestBody.", Bodies)]
     [InlineData("Wire.Bodies.BodyDigests.", Bodies + " Api.UnnamedAlgorithmTests")]
-    [InlineData("Wire.Bodies.BodyPromises.", Bodies)]
+    [InlineData("Wire.Bodies.ExpectedDigests.", Bodies)]
     public Task Every_change_of_what_verifies_bodies_is_noticed(string area, string tests) => NoticeAsync([area], tests);
 
     [Theory(Explicit = true)]
     [InlineData("Rules.Policies.PolicyParser.", Policy)]
-    [InlineData("Rules.Policies.PolicyWords.", Policy)]
+    [InlineData("Rules.Policies.PolicyValidator.", Policy)]
     [InlineData("Rules.Policies.PrincipalReader.", Policy)]
     [InlineData("Rules.Policies.BucketPolicyRules.", Policy)]
     [InlineData("Rules.Policies.PolicyDocument.", Policy)]
@@ -74,20 +74,20 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
 
     [Theory(Explicit = true)]
     [InlineData("Authorization.AccessRules.", "Auth.AccessRulesTests")]
-    [InlineData("Authorization.AccessQuestion.", Access)]
+    [InlineData("Authorization.AuthorizationRequest.", Access)]
     [InlineData("Authorization.PrincipalPolicies.", "Auth.AccessRulesTests")]
     [InlineData("Authorization.PolicyCallers.", "Auth.AccessRulesTests Access.ConditionKeyTests")]
     [InlineData("Authorization.Authorizer.", Access + " Access.ConditionKeyTests Api.AccessTableTests " + Versions)]
     [InlineData("Authorization.RequesterPays.", "Configurations.DocumentRuleTests")]
     [InlineData("Authorization.RequestConditionKeys.", "Auth.RequestConditionKeysTests")]
     [InlineData("Authorization.CallerConditionKeys.", "Auth.CallerConditionKeysTests")]
-    [InlineData("Authorization.DocumentFacts.", "Auth.RequestConditionKeysTests")]
+    [InlineData("Authorization.BodyConditionValues.", "Auth.RequestConditionKeysTests")]
     [InlineData("Rules.Policies.BucketAccess.", Access)]
     [InlineData("Rules.Acl.AclRules.", Lists + " Auth.AccessRulesTests Access.AuthorizationAttackTests Api.AccessTableTests")]
     [InlineData("Rules.Acl.CannedAcl.", Lists)]
     [InlineData("Rules.Acl.AclReader.", Lists)]
     [InlineData("Rules.Acl.AclRequest.", Lists)]
-    [InlineData("Rules.Acl.AclLimits.", Lists)]
+    [InlineData("Rules.Acl.AclRestrictions.", Lists)]
     [InlineData("Rules.Configurations.PublicAccessBlock.", Lists)]
     [InlineData("Rules.Configurations.OwnershipControls.", Lists)]
     public Task Every_change_of_the_authoriser_is_noticed(string area, string tests) => NoticeAsync([area], tests);

@@ -72,11 +72,11 @@ public sealed class HealthChecksTests
             var report = checks.CheckAsync(TestContext.Current.CancellationToken);
             if (round == 0)
             {
-                (await asked.WaitAsync(Patience.Limit, TestContext.Current.CancellationToken)).ShouldBeTrue();
+                (await asked.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken)).ShouldBeTrue();
             }
 
             _time.Advance(ComponentCheck.Patience);
-            (await report.WaitAsync(Patience.Limit, TestContext.Current.CancellationToken)).CanServe.ShouldBeFalse();
+            (await report.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken)).CanServe.ShouldBeFalse();
             _time.Advance(StoreHealth.Fresh);
         }
 

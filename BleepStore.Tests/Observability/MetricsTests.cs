@@ -202,10 +202,10 @@ public sealed class MetricsTests : IDisposable
             NullLogger<StoreGauges>.Instance);
         await gauges.RefreshAsync(TestContext.Current.CancellationToken);
         var checks = IntegrityParts.Checks(new MemoryMetadataStore(), TimeProvider.System);
-        _ = new IntegrityGauges(_instruments, new DamageCounts(), checks);
+        _ = new IntegrityGauges(_instruments, new CorruptionCounters(), checks);
         _ = new LifecycleGauges(_instruments, new BleepStore.Api.Maintenance.Lifecycle.LifecycleCounts());
         _ = checks.TryStartScrub(bytesPerSecond: 0, withChecksums: false, fromStart: true).ShouldNotBeNull();
-        await checks.Scrub.Ended;
+        await checks.Scrub.Completion;
         _metrics.Completed(Summaries.Of());
         var names = new StringBuilder();
         _registry.Collect(family =>

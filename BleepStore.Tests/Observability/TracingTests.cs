@@ -61,7 +61,7 @@ public sealed class TracingTests : IDisposable
         using var server = new ActivitySource(RequestTracing.SourceName);
         var request = server.StartActivity("HttpRequestIn", ActivityKind.Server)!;
         request.ActivityTraceFlags |= ActivityTraceFlags.Recorded;
-        RequestTracing.Omit();
+        RequestTracing.Suppress();
         var metadata = new TracedMetadataStore(StoreDouble.Metadata((nameof(IMetadataStore.CheckHealthAsync), _ => ValueTask.CompletedTask)));
         await metadata.CheckHealthAsync(TestContext.Current.CancellationToken);
         request.Dispose();

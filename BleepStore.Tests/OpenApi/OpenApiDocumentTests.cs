@@ -112,7 +112,7 @@ public sealed class OpenApiDocumentTests
     private static JsonNode Generate(string server)
     {
         var bytes = new ArrayBufferWriter<byte>();
-        OpenApiDocument.OfAllOperations().Write(bytes, server);
+        OpenApiDocument.ForAllOperations().Write(bytes, server);
         return JsonNode.Parse(bytes.WrittenSpan)!;
     }
 }

@@ -13,7 +13,7 @@ public sealed class ClusterConversionTests
     [InlineData(true)]
     public async Task A_converted_store_is_healthy_and_keeps_new_writes_after_a_restart(bool isGateway)
     {
-        ThreeMachines.RequireEtcd();
+        ThreeNodeCluster.RequireEtcd();
         using var directory = new TemporaryDirectory();
         await using var provider = await TestServer.StartAsync(_ => { });
         await using var store = new Deployment(directory.Path);

@@ -84,7 +84,7 @@ internal sealed class Deployment(string home) : IAsyncDisposable
     /// <summary>Copies the database while the server runs, so the copy knows the current boot.</summary>
     public void CopyDatabase(string path)
     {
-        using var database = SqliteDatabase.OpenReadOnly(Database, Patience.Limit);
+        using var database = SqliteDatabase.OpenReadOnly(Database, TestTimeout.Limit);
         database.Execute($"PRAGMA query_only=0; VACUUM INTO '{path}'");
     }
 
@@ -123,7 +123,7 @@ internal sealed class Deployment(string home) : IAsyncDisposable
     public async Task RunMaintenanceAsync()
     {
         await Server.Services.GetRequiredService<BlobSweeper>().SweepAsync(Token);
-        await Background.GarbageBed.RunAsync(Server.Services.GetRequiredService<GarbageCollector>());
+        await Background.GarbageFixture.RunAsync(Server.Services.GetRequiredService<GarbageCollector>());
     }
 
     public async Task<(int ExitCode, string Output)> RunAsync(params string[] arguments)
@@ -134,7 +134,7 @@ internal sealed class Deployment(string home) : IAsyncDisposable
         environment.TryAdd("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR", Objects);
         environment["BLEEPSTORE__SERVER__ADMIN_PORT"] = _server is null ? "off" : $"{_server.AdminEndpoint!.Port}";
         await using var output = new StringWriter();
-        return (await CommandLineRun.RunAsync(arguments, environment, output, output), output.ToString());
+        return (await CommandLineApp.RunAsync(arguments, environment, output, output), output.ToString());
     }
 
     public async Task<string> RunSuccessfullyAsync(params string[] arguments)

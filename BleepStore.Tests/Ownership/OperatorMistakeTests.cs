@@ -72,7 +72,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
         var path = Path.Join(_store.Objects, "owner.json");
         var before = await File.ReadAllTextAsync(path, Token);
         await _store.PutAsync("key", []);
-        await Patience.UntilAsync(async () => await File.ReadAllTextAsync(path, Token) != before);
+        await TestTimeout.UntilAsync(async () => await File.ReadAllTextAsync(path, Token) != before);
         (await _store.GetHealthAsync()).ShouldBe("ok");
     }
 

@@ -13,11 +13,11 @@ public sealed class StorageOwnershipTests : IAsyncLifetime
     private static readonly OwnershipSettings Local = new(new DatabaseIdentity("database", Path: null), "storage");
 
     private readonly FakeOwnerFile _file = new();
-    private GarbageBed _store = null!;
+    private GarbageFixture _store = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => _store = await GarbageBed.CreateAsync();
+    public async ValueTask InitializeAsync() => _store = await GarbageFixture.CreateAsync();
 
     public ValueTask DisposeAsync() => _store.DisposeAsync();
 
@@ -81,12 +81,12 @@ public sealed class StorageOwnershipTests : IAsyncLifetime
         await _store.PutAsync("key");
         await _store.DeleteAsync("key");
         await RenewAndRollBackAsync(ownership);
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await _store.BlobsAsync()).Length.ShouldBe(1);
 
         await ownership.ClaimAsync(Token);
         _store.Time.Advance(TimeSpan.FromMinutes(1));
-        await GarbageBed.RunAsync(collector);
+        await GarbageFixture.RunAsync(collector);
         (await _store.BlobsAsync()).ShouldBeEmpty();
     }
 

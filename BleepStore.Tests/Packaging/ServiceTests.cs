@@ -29,7 +29,7 @@ public sealed class ServiceTests
         {
             var buffer = new byte[64];
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
-            limit.CancelAfter(Patience.Limit);
+            limit.CancelAfter(TestTimeout.Limit);
             return Encoding.UTF8.GetString(buffer, 0, await socket.ReceiveAsync(buffer, limit.Token));
         }
     }
@@ -50,7 +50,7 @@ public sealed class ServiceTests
 
         service.healthcheck.test[..2].ShouldBe(["CMD", "bleepstore"]);
         await using var output = new StringWriter();
-        (await CommandLineRun.RunAsync([.. service.healthcheck.test[2..], "--help"], new Dictionary<string, string>(), output, output)).ShouldBe(0);
+        (await CommandLineApp.RunAsync([.. service.healthcheck.test[2..], "--help"], new Dictionary<string, string>(), output, output)).ShouldBe(0);
         output.ToString().ShouldContain("whether a running server can serve");
     }
 

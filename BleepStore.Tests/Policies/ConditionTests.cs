@@ -216,6 +216,6 @@ public sealed class ConditionTests
         var statement = new JsonObject { ["Effect"] = "Allow", ["Action"] = "*", ["Resource"] = "*", ["Condition"] = new JsonObject { [op] = new JsonObject { ["k:K"] = new JsonArray([.. values]) } } };
         var json = new JsonObject { ["Version"] = version, ["Statement"] = statement }.ToJsonString();
         var policy = PolicyDocument.Parse(json, PolicyKind.Identity);
-        return policy.Decide(new PolicyQuestion("s3:GetObject", "arn:aws:s3:::b/k", PolicyCaller.Anonymous, new TestKeys(keys))) == PolicyDecision.Allow;
+        return policy.Evaluate(new PolicyRequest("s3:GetObject", "arn:aws:s3:::b/k", PolicyCaller.Anonymous, new TestKeys(keys))) == PolicyDecision.Allow;
     }
 }

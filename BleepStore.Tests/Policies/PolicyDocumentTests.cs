@@ -132,5 +132,5 @@ public sealed class PolicyDocumentTests
     private static PolicyDecision Decide(
         string statement, PolicyCaller caller, string action = "s3:GetObject", string resource = "arn:aws:s3:::b/k", IConditionKeys? keys = null)
         => PolicyDocument.Parse($"{{'Version':'2012-10-17','Statement':{statement}}}".Replace('\'', '"'), PolicyKind.Bucket)
-            .Decide(new PolicyQuestion(action, resource, caller, keys ?? new TestKeys("aws:username=ann")));
+            .Evaluate(new PolicyRequest(action, resource, caller, keys ?? new TestKeys("aws:username=ann")));
 }

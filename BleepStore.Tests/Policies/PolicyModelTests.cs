@@ -43,8 +43,8 @@ public sealed class PolicyModelTests
                 ["Statement"] = Enumerable.Range(0, random.Next(1, 4)).Select(_ => RandomStatement(random)).ToArray(),
             });
             var keys = RandomKeys(random);
-            var question = new PolicyQuestion(Pick(random, Actions), Pick(random, Resources), Pick(random, Callers), new TestKeys(keys));
-            var decision = PolicyDocument.Parse(json, PolicyKind.Bucket).Decide(question);
+            var question = new PolicyRequest(Pick(random, Actions), Pick(random, Resources), Pick(random, Callers), new TestKeys(keys));
+            var decision = PolicyDocument.Parse(json, PolicyKind.Bucket).Evaluate(question);
             decision.ShouldBe(Model(json, question, keys), $"{json} {question.Action} {question.Resource} {question.Caller.Arn} {string.Join(' ', keys)}");
             seen[decision] = seen.GetValueOrDefault(decision) + 1;
         }
@@ -82,7 +82,7 @@ public sealed class PolicyModelTests
         => [.. Enumerable.Range(0, random.Next(3)).Select(_ => "aws:Referer=" + Pick(random, ["a", "b", "A", "ab", "ann", "a*", ""])),
             .. random.Next(3) == 0 ? (string[])[] : ["aws:username=" + Pick(random, ["ann", "*"])]];
 
-    private static PolicyDecision Model(string json, PolicyQuestion question, string[] keys)
+    private static PolicyDecision Model(string json, PolicyRequest question, string[] keys)
     {
         using var document = JsonDocument.Parse(json);
         var matches = document.RootElement.GetProperty("Statement").EnumerateArray()
@@ -94,7 +94,7 @@ public sealed class PolicyModelTests
             : PolicyDecision.None;
     }
 
-    private static string ModelMatch(JsonElement statement, PolicyQuestion question, string[] keys)
+    private static string ModelMatch(JsonElement statement, PolicyRequest question, string[] keys)
     {
         bool Fits(string name, string text, RegexOptions options)
         {

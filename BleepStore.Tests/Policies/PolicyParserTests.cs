@@ -169,7 +169,7 @@ public sealed class PolicyParserTests
     public void A_variable_in_an_action_stands_for_nothing()
     {
         const string json = """{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"s3:${aws:username}","Resource":"*"}}""";
-        PolicyDocument.Parse(json, PolicyKind.Identity).Decide(new PolicyQuestion("s3:GetObject", "arn:aws:s3:::b/k", PolicyCaller.Anonymous, new TestKeys("aws:username=GetObject")))
+        PolicyDocument.Parse(json, PolicyKind.Identity).Evaluate(new PolicyRequest("s3:GetObject", "arn:aws:s3:::b/k", PolicyCaller.Anonymous, new TestKeys("aws:username=GetObject")))
             .ShouldBe(PolicyDecision.None);
     }
 
@@ -201,8 +201,8 @@ public sealed class PolicyParserTests
         const string trust = "{'Version':'2012-10-17','Statement':{'Effect':'Allow','Principal':{'AWS':'111122223333'},'Action':'sts:AssumeRole'}}";
         var policy = PolicyDocument.Parse(trust.Replace('\'', '"'), PolicyKind.Trust);
         var caller = new PolicyCaller { AccountIds = ["111122223333"], Arn = "arn:aws:iam::111122223333:root", IsAccountRoot = true };
-        policy.Decide(new PolicyQuestion("sts:AssumeRole", "", caller, NoConditionKeys.Instance)).ShouldBe(PolicyDecision.Allow);
-        policy.Decide(new PolicyQuestion("sts:AssumeRole", "", PolicyCaller.Anonymous, NoConditionKeys.Instance)).ShouldBe(PolicyDecision.None);
+        policy.Evaluate(new PolicyRequest("sts:AssumeRole", "", caller, NoConditionKeys.Instance)).ShouldBe(PolicyDecision.Allow);
+        policy.Evaluate(new PolicyRequest("sts:AssumeRole", "", PolicyCaller.Anonymous, NoConditionKeys.Instance)).ShouldBe(PolicyDecision.None);
     }
 
     [Theory]

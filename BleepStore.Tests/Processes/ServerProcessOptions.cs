@@ -24,8 +24,8 @@ internal sealed record ServerProcessOptions
     public string Executable { get; init; } = RepositoryPaths.ServerExecutable;
 
     /// <summary>How long the ready file may take to appear.</summary>
-    public TimeSpan ReadyTimeout { get; init; } = Patience.Limit;
+    public TimeSpan ReadyTimeout { get; init; } = TestTimeout.Limit;
 
     /// <summary>How long an orderly stop may take after SIGTERM.</summary>
-    public TimeSpan StopTimeout { get; init; } = Patience.Limit;
+    public TimeSpan StopTimeout { get; init; } = TestTimeout.Limit;
 }

@@ -293,7 +293,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
 }
 
 /// <summary>A question that nobody may ask without a policy, for tests of keys.</summary>
-internal static class DeniedQuestion
+internal static class DeniedRequest
 {
     public static async Task<string?> ListUsersAsync(this QueryClient client) => (await client.IamAsync("ListUsers")).Code;
 }

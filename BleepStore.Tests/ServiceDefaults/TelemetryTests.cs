@@ -20,7 +20,7 @@ public sealed class TelemetryTests
     private static readonly ActivitySource Source = new("BleepStore");
     private static readonly Meter Meter = new("BleepStore");
 
-    private static readonly TimeSpan ExporterTimeout = 10 * Patience.Limit;
+    private static readonly TimeSpan ExporterTimeout = 10 * TestTimeout.Limit;
 
     private static WebApplication Application(string endpoint) => Application(new Dictionary<string, string?>(StringComparer.Ordinal)
     {
@@ -150,12 +150,12 @@ public sealed class TelemetryTests
         await using var application = Application(receiver.Url);
         await application.StartAsync(TestContext.Current.CancellationToken);
         await RequestAsync(application);
-        await receiver.Asked.WaitAsync(Patience.Limit, TestContext.Current.CancellationToken);
+        await receiver.Asked.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken);
         await RequestAsync(application);
 
         // Far below the time that the exporter itself gives the collector.
         var cancellationToken = TestContext.Current.CancellationToken;
-        await application.StopAsync(cancellationToken).WaitAsync(Patience.Limit, cancellationToken);
+        await application.StopAsync(cancellationToken).WaitAsync(TestTimeout.Limit, cancellationToken);
     }
 
     [Fact]

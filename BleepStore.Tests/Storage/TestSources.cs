@@ -38,7 +38,7 @@ internal static class TestBytes
 }
 
 /// <summary>A request body as the network delivers it: in pieces, of unknown end, and able to throw or do something at any byte.</summary>
-internal sealed class TestSource(long length, int pieceSize = int.MaxValue, long startAt = 0) : ForwardStream
+internal sealed class TestSource(long length, int pieceSize = int.MaxValue, long startAt = 0) : ReadOnlyStream
 {
     private long _position;
 

@@ -3,7 +3,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>What screen readers, contrast and narrow screens need, on the pages that everybody sees.</summary>
-public sealed class AccessibilityTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class AccessibilityTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     protected override BrowserNewContextOptions ContextOptions => new() { ViewportSize = new() { Width = 360, Height = 740 }, IsMobile = true, HasTouch = true, Locale = "de-DE", TimezoneId = "Europe/Berlin" };
 

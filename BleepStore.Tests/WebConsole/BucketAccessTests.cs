@@ -4,7 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Who may use a bucket: policies, public access, other websites.</summary>
-public sealed class BucketAccessTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class BucketAccessTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
     public async Task A_policy_is_explained_and_checked_before_it_is_saved_and_nothing_becomes_public_unasked()

@@ -6,7 +6,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Buckets come with what they are to be set to, and go with everything in them.</summary>
-public sealed class BucketRemovalTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
     public async Task A_bucket_is_created_with_options()

@@ -5,7 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The settings of a bucket: what is set is told in words, and what is changed there other clients see.</summary>
-public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class BucketSettingsTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
     public async Task Versions_tags_and_encryption_are_told_in_words_and_set()
@@ -62,7 +62,7 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
         await Dialog.GetByLabel("Destination").FillAsync("somebody");
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Dialog.GetByText("Enter the ARN of a queue").WaitForAsync();
-        await Dialog.GetByLabel("Destination").FillAsync($"arn:aws:sqs:us-east-1:000000000000:{ConsoleBed.Closed}");
+        await Dialog.GetByLabel("Destination").FillAsync($"arn:aws:sqs:us-east-1:000000000000:{ConsoleFixture.Closed}");
         await Dialog.GetByLabel("Key suffix").FillAsync(".jpg");
         await SaveAsync();
         await Page.GetByText("A file is uploaded or changed; suffix .jpg").WaitForAsync();
@@ -91,7 +91,7 @@ public sealed class BucketSettingsTests(ConsoleBed bed) : ConsoleTest(bed)
         var text = await document.InputValueAsync();
         await document.FillAsync(text.Replace("<Days>7</Days>", "<Days>none</Days>", StringComparison.Ordinal));
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Dialog.GetByRole(AriaRole.Alert).Filter(new() { HasTextRegex = new(".+", RegexOptions.None, Patience.Limit) }).WaitForAsync();
+        await Dialog.GetByRole(AriaRole.Alert).Filter(new() { HasTextRegex = new(".+", RegexOptions.None, TestTimeout.Limit) }).WaitForAsync();
         await document.FillAsync(text.Replace("<Days>7</Days>", "<Days>9</Days>", StringComparison.Ordinal));
         await SaveAsync();
         await Page.GetByText("Deletes files in logs/ 9 days after upload.").WaitForAsync();

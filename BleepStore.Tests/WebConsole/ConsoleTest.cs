@@ -12,7 +12,7 @@ namespace BleepStore.Tests.WebConsole;
 /// so that whatever the content security policy stops fails the test that caused it.
 /// </summary>
 /// <param name="bed">Server and browser.</param>
-public abstract class ConsoleTest(ConsoleBed bed) : IAsyncLifetime
+public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
 {
     private readonly ConcurrentQueue<string> _errors = new();
     private IBrowserContext? _context;
@@ -41,7 +41,7 @@ public abstract class ConsoleTest(ConsoleBed bed) : IAsyncLifetime
         S3 = await bed.CreateClientAsync();
         await S3.PutBucketAsync(Bucket, Cancelled);
         _context = await browser.NewContextAsync(ContextOptions);
-        _context.SetDefaultTimeout((float)Patience.Limit.TotalMilliseconds);
+        _context.SetDefaultTimeout((float)TestTimeout.Limit.TotalMilliseconds);
         Page = await _context.NewPageAsync();
         Page.PageError += (_, error) => _errors.Enqueue(error);
         Page.Console += (_, message) =>

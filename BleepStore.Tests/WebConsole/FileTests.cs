@@ -7,7 +7,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>One file: what is shown of it, what can be changed, and how it gets to others.</summary>
-public sealed class FileTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private const string Picture = """<svg xmlns="http://www.w3.org/2000/svg" width="40" height="30"><script>parent.hacked = top.hacked = 1</script><rect width="40" height="30"/></svg>""";
 
@@ -127,7 +127,7 @@ public sealed class FileTests(ConsoleBed bed) : ConsoleTest(bed)
         await Dialog.Last.GetByLabel("Expires after").SelectOptionAsync("7 days");
         await Dialog.Last.GetByText("can read this file until").WaitForAsync();
         var link = Dialog.Last.GetByLabel("Link", new() { Exact = true });
-        await Assertions.Expect(link).ToHaveValueAsync(new Regex("X-Amz-Expires=604800", RegexOptions.None, Patience.Limit));
+        await Assertions.Expect(link).ToHaveValueAsync(new Regex("X-Amz-Expires=604800", RegexOptions.None, TestTimeout.Limit));
         using var anybody = new HttpClient();
         (await anybody.GetStringAsync(await link.InputValueAsync(), Cancelled)).ShouldBe("shared");
 

@@ -5,7 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Looking through folders, and what is done with many files at once.</summary>
-public sealed class FolderTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
     public async Task A_long_folder_comes_page_by_page_and_is_searched()

@@ -6,7 +6,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>The page of the server: state, configuration, metrics, checks and backups.</summary>
-public sealed class ServerPageTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
     public async Task State_configuration_and_metrics_are_shown()
@@ -15,7 +15,7 @@ public sealed class ServerPageTests(ConsoleBed bed) : ConsoleTest(bed)
         await Page.GetByText("Ready", new() { Exact = true }).WaitForAsync();
 
         await Page.GetByRole(AriaRole.Link, new() { Name = "Metrics" }).ClickAsync();
-        var chart = Page.GetByRole(AriaRole.Img, new() { NameRegex = new(@"^Requests: All \d", RegexOptions.None, Patience.Limit) });
+        var chart = Page.GetByRole(AriaRole.Img, new() { NameRegex = new(@"^Requests: All \d", RegexOptions.None, TestTimeout.Limit) });
         await chart.WaitForAsync();
         await chart.Locator("path[d^=M]").WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
@@ -44,15 +44,15 @@ public sealed class ServerPageTests(ConsoleBed bed) : ConsoleTest(bed)
             new PutBucketNotificationRequest
             {
                 BucketName = Bucket,
-                QueueConfigurations = [new QueueConfiguration { Id = "new", Queue = $"arn:aws:sqs:us-east-1:000000000000:{ConsoleBed.Closed}", Events = [EventType.ObjectCreatedAll] }],
+                QueueConfigurations = [new QueueConfiguration { Id = "new", Queue = $"arn:aws:sqs:us-east-1:000000000000:{ConsoleFixture.Closed}", Events = [EventType.ObjectCreatedAll] }],
             },
             Cancelled);
         await PutAsync("<b>1</b>.txt");
         await SignInAsync("#/server/events");
-        await Page.GetByRole(AriaRole.Heading, new() { Name = $"{ConsoleBed.Closed} Ready" }).WaitForAsync();
+        await Page.GetByRole(AriaRole.Heading, new() { Name = $"{ConsoleFixture.Closed} Ready" }).WaitForAsync();
         var letter = Page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = $"{Bucket}/<b>1</b>.txt" });
         await letter.WaitForAsync();
-        await letter.GetByRole(AriaRole.Button, new() { NameRegex = new("^Drop", RegexOptions.None, Patience.Limit) }).ClickAsync();
+        await letter.GetByRole(AriaRole.Button, new() { NameRegex = new("^Drop", RegexOptions.None, TestTimeout.Limit) }).ClickAsync();
         await letter.WaitForAsync(new() { State = WaitForSelectorState.Detached });
     }
 

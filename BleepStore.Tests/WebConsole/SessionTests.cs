@@ -4,7 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Sessions that end while somebody works, and keys that may do little.</summary>
-public sealed class SessionTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
     public async Task A_session_is_renewed_while_the_page_is_open()
@@ -69,7 +69,7 @@ public sealed class SessionTests(ConsoleBed bed) : ConsoleTest(bed)
     {
         await PutAsync("letter.txt", "for you");
         await S3.PutBucketAsync(Bucket[5..], Cancelled);
-        await SignInAsync("", ConsoleBed.Reader, ConsoleBed.ReaderSecret);
+        await SignInAsync("", ConsoleFixture.Reader, ConsoleFixture.ReaderSecret);
         await FindBucketAsync();
         (await Page.GetByRole(AriaRole.Link, new() { Name = Bucket[5..], Exact = true }).CountAsync()).ShouldBe(0);
         await (await FindBucketAsync()).ClickAsync();

@@ -3,7 +3,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Pages of settings and administration for everybody: labels, roles, contrast and order as axe finds them, on a phone.</summary>
-public sealed class SettingsAccessibilityTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class SettingsAccessibilityTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     protected override BrowserNewContextOptions ContextOptions
         => new() { Locale = "de-DE", ViewportSize = new() { Width = 390, Height = 844 }, HasTouch = true };

@@ -5,7 +5,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Signing in and out, and what the page keeps of it.</summary>
-public sealed class SignInTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class SignInTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
     public async Task A_key_signs_in_a_reload_stays_signed_in_and_signing_out_forgets_it()

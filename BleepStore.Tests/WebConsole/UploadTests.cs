@@ -4,7 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Files on their way from somebody's disk to a bucket.</summary>
-public sealed class UploadTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private const int Part = 8 << 20;
 
@@ -82,7 +82,7 @@ public sealed class UploadTests(ConsoleBed bed) : ConsoleTest(bed)
         };
         await OpenBucketAsync();
         await Page.GetByLabel("Files to upload").SetInputFilesAsync(file);
-        await firstPart.Task.WaitAsync(Patience.Limit, Cancelled);
+        await firstPart.Task.WaitAsync(TestTimeout.Limit, Cancelled);
         await Page.ReloadAsync();
 
         isHeld = false;
@@ -112,7 +112,7 @@ public sealed class UploadTests(ConsoleBed bed) : ConsoleTest(bed)
         await Page.RouteAsync("**/*partNumber=*", _ => begun.TrySetResult());
         await OpenBucketAsync();
         await Page.GetByLabel("Files to upload").SetInputFilesAsync(WriteLarge(Part + 1));
-        await begun.Task.WaitAsync(Patience.Limit, Cancelled);
+        await begun.Task.WaitAsync(TestTimeout.Limit, Cancelled);
         (await OpenUploadsAsync()).ShouldBe(1);
 
         await Button("Stop: large.bin").ClickAsync();

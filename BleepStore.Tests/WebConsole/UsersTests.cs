@@ -4,7 +4,7 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>Users, groups and policies are made in the console, and whoever gets a key sees what it may use and no button that would be refused.</summary>
-public sealed class UsersTests(ConsoleBed bed) : ConsoleTest(bed)
+public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private string Name => "ann-" + Bucket[5..13];
 

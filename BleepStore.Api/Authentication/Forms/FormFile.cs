@@ -6,7 +6,7 @@ namespace BleepStore.Api.Authentication.Forms;
 /// <summary>
 /// Streams the file in a form upload. The rest of the form is validated before the stream ends, so a truncated form or a second file stores nothing.
 /// </summary>
-internal sealed class FormFile(MultipartBody body) : ForwardStream
+internal sealed class FormFile(MultipartBody body) : ReadOnlyStream
 {
     private bool _isAtEnd;
 

@@ -13,21 +13,21 @@ namespace BleepStore.Api.Authentication.Forms;
 internal static class FormRequest
 {
     // Policy conditions use these headers, so form fields must not override them.
-    private static readonly string[] OfRequest = ["User-Agent", "Referer", "Origin", "Expect", "x-amz-expected-bucket-owner", "amz-sdk-invocation-id"];
+    private static readonly string[] PreservedHeaders = ["User-Agent", "Referer", "Origin", "Expect", "x-amz-expected-bucket-owner", "amz-sdk-invocation-id"];
 
     // These fields identify the object or sign the form, and do not become headers.
-    private static readonly FrozenSet<string> NoHeaders = FrozenSet.ToFrozenSet(
+    private static readonly FrozenSet<string> NonHeaderFields = FrozenSet.ToFrozenSet(
         ["key", "bucket", "policy", "signature", "x-amz-signature", "AWSAccessKeyId", "x-amz-algorithm", "x-amz-credential", "x-amz-date"],
         StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Creates the equivalent request.</summary>
     /// <exception cref="S3Exception">The key is missing, empty or too long, a field is duplicated, or the tags are invalid.</exception>
-    public static IncomingRequest Of(IncomingRequest request, PostForm form)
+    public static IncomingRequest Create(IncomingRequest request, PostForm form)
     {
         var headers = new HeaderDictionary();
         foreach (var field in form.Fields)
         {
-            if (!NoHeaders.Contains(field.Name) && !PostPolicy.IsIgnored(field.Name))
+            if (!NonHeaderFields.Contains(field.Name) && !PostPolicy.IsIgnored(field.Name))
             {
                 var (name, value) = ToHeader(field);
                 if (!headers.TryAdd(name, value))
@@ -37,7 +37,7 @@ internal static class FormRequest
             }
         }
 
-        foreach (var name in OfRequest)
+        foreach (var name in PreservedHeaders)
         {
             headers.Remove(name);
             if (request.Headers.TryGetValue(name, out var sent))

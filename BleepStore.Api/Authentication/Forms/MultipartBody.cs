@@ -11,7 +11,7 @@ namespace BleepStore.Api.Authentication.Forms;
 internal sealed class MultipartBody
 {
     private const int WindowBytes = 64 * 1024;
-    private const int MaxHeadBytes = 8 * 1024;
+    private const int MaxHeaderBytes = 8 * 1024;
 
     // Limits the transport padding that RFC 2046 allows after a boundary.
     private const int MaxPaddingBytes = 64;
@@ -45,7 +45,7 @@ internal sealed class MultipartBody
 
     /// <summary>Returns the next part's headers, or null after the last part.</summary>
     /// <exception cref="S3Exception">MalformedPOSTRequest: the body is invalid or truncated.</exception>
-    public async ValueTask<FormPartHead?> NextPartAsync(CancellationToken cancellationToken)
+    public async ValueTask<FormPartHeaders?> NextPartAsync(CancellationToken cancellationToken)
     {
         if (!_isInPart && !_isClosed)
         {
@@ -83,7 +83,7 @@ internal sealed class MultipartBody
         // An immediate CRLF means that the part has no headers.
         return await IsNextAsync("\r\n"u8.ToArray(), cancellationToken)
             ? throw Malformed()
-            : FormPartHead.Parse((await ReadUntilAsync("\r\n\r\n"u8.ToArray(), MaxHeadBytes, cancellationToken)).Span);
+            : FormPartHeaders.Parse((await ReadUntilAsync("\r\n\r\n"u8.ToArray(), MaxHeaderBytes, cancellationToken)).Span);
     }
 
     /// <summary>Reads from the current part. Returns 0 at the next boundary.</summary>
@@ -141,13 +141,13 @@ internal sealed class MultipartBody
     }
 
     /// <summary>Returns the bytes before the terminator and consumes both. The result is valid until the next call.</summary>
-    private async ValueTask<ReadOnlyMemory<byte>> ReadUntilAsync(byte[] mark, int limit, CancellationToken cancellationToken)
+    private async ValueTask<ReadOnlyMemory<byte>> ReadUntilAsync(byte[] terminator, int limit, CancellationToken cancellationToken)
     {
         while (true)
         {
             var window = _window.AsSpan(_start, _end - _start);
-            var found = window.IndexOf(mark);
-            if (found > limit || (found < 0 && window.Length > limit + mark.Length))
+            var found = window.IndexOf(terminator);
+            if (found > limit || (found < 0 && window.Length > limit + terminator.Length))
             {
                 throw Malformed();
             }
@@ -155,7 +155,7 @@ internal sealed class MultipartBody
             if (found >= 0)
             {
                 var bytes = _window.AsMemory(_start, found);
-                Consume(found + mark.Length);
+                Consume(found + terminator.Length);
                 return bytes;
             }
 

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Authentication.Forms;
 internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value)
 {
     /// <summary>False if the field name lacks its dollar sign, in which case the condition always fails.</summary>
-    public bool SpeaksOfField { get; init; } = true;
+    public bool ReferencesField { get; init; } = true;
 
     /// <summary>The original JSON, or null for an object-style condition, which S3 reports in array form.</summary>
     public string? Text { get; init; }
@@ -17,7 +17,7 @@ internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value
     /// <summary>Evaluates the condition. A missing field never matches, even with an empty prefix.</summary>
     public bool IsMetBy(string? value)
     {
-        if (value is null || !SpeaksOfField)
+        if (value is null || !ReferencesField)
         {
             return false;
         }
@@ -35,5 +35,5 @@ internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value
 
     /// <summary>Formats the condition as it appears in S3 error messages.</summary>
     public override string ToString()
-        => Text ?? $"[\"{(IsPrefix ? "starts-with" : "eq")}\", \"{(SpeaksOfField ? "$" : "")}{JsonEncodedText.Encode(Field)}\", \"{JsonEncodedText.Encode(Value)}\"]";
+        => Text ?? $"[\"{(IsPrefix ? "starts-with" : "eq")}\", \"{(ReferencesField ? "$" : "")}{JsonEncodedText.Encode(Field)}\", \"{JsonEncodedText.Encode(Value)}\"]";
 }

@@ -58,8 +58,8 @@ internal sealed class PostForm
         {
             if (head.Name.Equals(FileField, StringComparison.OrdinalIgnoreCase))
             {
-                RefuseExcess(body);
-                var name = NameOf(head.FileName ?? "");
+                ThrowIfTooLarge(body);
+                var name = GetFileName(head.FileName ?? "");
                 return new PostForm(
                     [.. fields.Select(field => field with { Value = field.Value.Replace(Variable, name, StringComparison.Ordinal) })],
                     new FormFile(body),
@@ -94,7 +94,7 @@ internal sealed class PostForm
         var length = 0;
         while (await body.ReadAsync(value.AsMemory(length), cancellationToken) is var count and > 0)
         {
-            RefuseExcess(body);
+            ThrowIfTooLarge(body);
             length += count;
             if (length == value.Length)
             {
@@ -112,7 +112,7 @@ internal sealed class PostForm
         }
     }
 
-    private static void RefuseExcess(MultipartBody body)
+    private static void ThrowIfTooLarge(MultipartBody body)
     {
         if (body.Consumed > S3Limits.MaxFormBytes)
         {
@@ -121,7 +121,7 @@ internal sealed class PostForm
     }
 
     /// <summary>Strips the directory, because browsers may send a full Windows or Unix path.</summary>
-    private static string NameOf(string path) => path[(path.LastIndexOfAny(['/', '\\']) + 1)..];
+    private static string GetFileName(string path) => path[(path.LastIndexOfAny(['/', '\\']) + 1)..];
 
     private static string ReadBoundary(string? contentType)
     {

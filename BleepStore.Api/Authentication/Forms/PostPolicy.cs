@@ -15,7 +15,7 @@ internal sealed class PostPolicy
     private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss'Z'", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'"];
     private static readonly JsonDocumentOptions Json = new() { AllowTrailingCommas = true, MaxDepth = 8 };
 
-    private PostPolicy(DateTimeOffset expiration, ImmutableArray<PolicyCondition> conditions, FileLength length)
+    private PostPolicy(DateTimeOffset expiration, ImmutableArray<PolicyCondition> conditions, ContentLengthRange length)
     {
         Expiration = expiration;
         Conditions = conditions;
@@ -27,7 +27,7 @@ internal sealed class PostPolicy
     public ImmutableArray<PolicyCondition> Conditions { get; }
 
     /// <summary>The allowed file size.</summary>
-    public FileLength Length { get; }
+    public ContentLengthRange Length { get; }
 
     /// <summary>Returns true for fields that need no condition: the policy and signature fields, the file, and <c>x-ignore-*</c>.</summary>
     public static bool IsExempt(string field)
@@ -47,7 +47,7 @@ internal sealed class PostPolicy
         try
         {
             var text = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true).GetString(Convert.FromBase64String(base64));
-            using var document = JsonDocument.Parse(WithoutOwnEscapes(text), Json);
+            using var document = JsonDocument.Parse(ConvertS3Escapes(text), Json);
             return Read(document.RootElement);
         }
         catch (Exception e) when (e is FormatException or DecoderFallbackException)
@@ -120,25 +120,25 @@ internal sealed class PostPolicy
             throw new S3Exception(Invalid("Policy missing conditions."));
         }
 
-        var length = FileLength.Any;
-        var onFields = ImmutableArray.CreateBuilder<PolicyCondition>();
+        var length = ContentLengthRange.Any;
+        var fieldConditions = ImmutableArray.CreateBuilder<PolicyCondition>();
         foreach (var element in list.EnumerateArray())
         {
             if (element.ValueKind == JsonValueKind.Object)
             {
-                onFields.Add(ReadSimple(element));
+                fieldConditions.Add(ReadSimple(element));
             }
-            else if (FileLength.TryRead(element) is { } range)
+            else if (ContentLengthRange.TryRead(element) is { } range)
             {
-                length = length.Within(range);
+                length = length.Intersect(range);
             }
             else
             {
-                onFields.Add(ReadOperation(element));
+                fieldConditions.Add(ReadOperation(element));
             }
         }
 
-        return new PostPolicy(until, onFields.ToImmutable(), length);
+        return new PostPolicy(until, fieldConditions.ToImmutable(), length);
     }
 
     private static DateTimeOffset ReadTime(JsonElement element)
@@ -194,7 +194,7 @@ internal sealed class PostPolicy
         var (field, value) = (items[1].GetString()!, items[2].GetString()!);
         return field.Length > 1 && field[0] == '$'
             ? new PolicyCondition(field[1..], isPrefix, value) { Text = element.GetRawText() }
-            : new PolicyCondition(field, isPrefix, value) { Text = element.GetRawText(), SpeaksOfField = false };
+            : new PolicyCondition(field, isPrefix, value) { Text = element.GetRawText(), ReferencesField = false };
     }
 
     /// <summary>The error for a condition that does not have exactly two operands.</summary>
@@ -204,7 +204,7 @@ internal sealed class PostPolicy
     public static S3Exception InvalidJson() => new(Invalid("Invalid JSON."));
 
     // S3 has two escapes that JSON does not: \$ and \v.
-    private static string WithoutOwnEscapes(string text)
+    private static string ConvertS3Escapes(string text)
     {
         if (!text.Contains("\\$", StringComparison.Ordinal) && !text.Contains("\\v", StringComparison.Ordinal))
         {
@@ -227,7 +227,7 @@ internal sealed class PostPolicy
         return plain.ToString();
     }
 
-    private static S3Error Invalid(string reason) => S3Errors.InvalidPolicyDocument.Because($"Invalid Policy: {reason}");
+    private static S3Error Invalid(string reason) => S3Errors.InvalidPolicyDocument.WithMessage($"Invalid Policy: {reason}");
 
-    private static S3Exception Denied(string reason) => new(S3Errors.AccessDenied.Because($"Invalid according to Policy: {reason}"));
+    private static S3Exception Denied(string reason) => new(S3Errors.AccessDenied.WithMessage($"Invalid according to Policy: {reason}"));
 }

@@ -24,19 +24,19 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
 
     /// <summary>Creates an access key, and a new account if none is specified. This is the only time the secret is returned.</summary>
     public async ValueTask<(CredentialRecord? Created, string Secret, string? Conflict)> CreateAsync(
-        NewCredential wanted, CancellationToken cancellationToken)
+        NewCredential request, CancellationToken cancellationToken)
     {
-        var accessKey = wanted.AccessKey ?? RandomNumberGenerator.GetString(AccessKeyAlphabet, AccessKeyLength);
-        var secret = wanted.SecretKey ?? RandomNumberGenerator.GetString(SecretAlphabet, SecretLength);
-        var principal = wanted.Id ?? accessKey;
-        var account = wanted.Account ?? principal;
+        var accessKey = request.AccessKey ?? RandomNumberGenerator.GetString(AccessKeyAlphabet, AccessKeyLength);
+        var secret = request.SecretKey ?? RandomNumberGenerator.GetString(SecretAlphabet, SecretLength);
+        var principal = request.Id ?? accessKey;
+        var account = request.Account ?? principal;
         var existing = await metadata.FindAccountAsync(account, cancellationToken);
         if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not null)
         {
             return (null, "", $"The access key {accessKey} already exists.");
         }
 
-        if (wanted.Account is null == existing is not null)
+        if (request.Account is null == existing is not null)
         {
             return (null, "", existing is null ? $"The account {account} does not exist." : $"The account {account} already exists. Set the account field to add a key to it.");
         }
@@ -47,7 +47,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
             WrappedSecret = rootKey.Wrap(Encoding.UTF8.GetBytes(secret), StoreCredentialLookup.ContextOf(accessKey)),
             AccountId = account,
             PrincipalId = principal,
-            DisplayName = wanted.DisplayName ?? existing?.DisplayName ?? accessKey,
+            DisplayName = request.DisplayName ?? existing?.DisplayName ?? accessKey,
             // A key whose principal is the account has full account access, which allows the account's first key to be rotated.
             IsAccountRoot = principal == account,
             Origin = CredentialOrigin.Admin,
@@ -55,7 +55,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
         };
         if (existing is null)
         {
-            var record = new AccountRecord(account, credential.DisplayName, wanted.Email);
+            var record = new AccountRecord(account, credential.DisplayName, request.Email);
             await metadata.ExecuteAsync(new PutAccount { Time = time.GetUtcNow(), Account = record }, cancellationToken);
         }
 

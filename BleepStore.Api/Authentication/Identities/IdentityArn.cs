@@ -10,16 +10,16 @@ internal readonly record struct IdentityArn(string Account, string Type, string 
 {
     private const string IamPrefix = "arn:aws:iam::";
 
-    public static string OfRoot(string accountNumber) => $"{IamPrefix}{accountNumber}:root";
+    public static string ForRoot(string accountNumber) => $"{IamPrefix}{accountNumber}:root";
 
     public static string Of(IdentityRecord identity) => Of(AccountNumber.Of(identity.AccountId), identity.Kind, identity.Path, identity.Name);
 
     public static string Of(string accountNumber, IdentityKind kind, string path, string name)
-        => kind == IdentityKind.AccountRoot ? OfRoot(accountNumber) : $"{IamPrefix}{accountNumber}:{TypeOf(kind)}{path}{name}";
+        => kind == IdentityKind.AccountRoot ? ForRoot(accountNumber) : $"{IamPrefix}{accountNumber}:{TypeOf(kind)}{path}{name}";
 
-    public static string OfSession(string accountNumber, string role, string session) => $"arn:aws:sts::{accountNumber}:assumed-role/{role}/{session}";
+    public static string ForSession(string accountNumber, string role, string session) => $"arn:aws:sts::{accountNumber}:assumed-role/{role}/{session}";
 
-    public static string OfFederatedUser(string accountNumber, string name) => $"arn:aws:sts::{accountNumber}:federated-user/{name}";
+    public static string ForFederatedUser(string accountNumber, string name) => $"arn:aws:sts::{accountNumber}:federated-user/{name}";
 
     /// <summary>Parses a user, group, role or policy ARN. Returns null for anything else.</summary>
     public static IdentityArn? TryParse(string arn)

@@ -13,13 +13,13 @@ namespace BleepStore.Api.Authentication.Identities;
 /// </summary>
 internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey rootKey, SessionTokens tokens, TimeProvider time) : ICredentialLookup
 {
-    private const int MaxRemembered = 10_000;
+    private const int MaxCachedCredentials = 10_000;
 
     // The limit is lower because each token is several kilobytes.
-    private const int MaxRememberedSessions = 2000;
+    private const int MaxCachedSessions = 2000;
 
-    private readonly ConcurrentDictionary<string, Remembered> _remembered = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, RememberedSession> _rememberedSessions = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, CachedCredential> _credentialCache = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, CachedSession> _sessionCache = new(StringComparer.Ordinal);
 
     /// <summary>The encryption context that binds a wrapped secret to its access key.</summary>
     public static string ContextOf(string accessKey) => "credential/" + accessKey;
@@ -28,15 +28,15 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
     {
         if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } record)
         {
-            _remembered.TryRemove(accessKey, out _);
+            _credentialCache.TryRemove(accessKey, out _);
             return null;
         }
 
         var user = record.IsAccountRoot ? null
             : await metadata.FindIdentityAsync(record.AccountId, IdentityKind.User, record.PrincipalId, cancellationToken);
-        if (_remembered.TryGetValue(accessKey, out var remembered) && IsSame(remembered.Record, record) && IsSame(remembered.User, user))
+        if (_credentialCache.TryGetValue(accessKey, out var cached) && IsSame(cached.Record, record) && IsSame(cached.User, user))
         {
-            return remembered.Credential;
+            return cached.Credential;
         }
 
         var secret = Encoding.UTF8.GetString(rootKey.Unwrap(record.WrappedSecret.Span, ContextOf(accessKey)));
@@ -44,7 +44,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             : (await metadata.FindAccountAsync(record.AccountId, cancellationToken))?.DisplayName ?? record.AccountId;
         var credential = new Credential(accessKey, secret, record.AccountId, displayName, record.IsStoreRoot, record.Active)
         {
-            HasAccountRights = record.IsAccountRoot,
+            HasFullAccountAccess = record.IsAccountRoot,
             AccountNumber = AccountNumber.Of(record.AccountId),
             Arn = user is null ? ArnWithoutRow(record) : IdentityArn.Of(user),
             PrincipalId = user?.Id,
@@ -54,14 +54,14 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             SourceKey = SourceKey.Create(accessKey, secret, record.CreatedAt),
             HasDefaultSecret = secret == AccessKeys.DefaultSecret,
         };
-        Remember(_remembered, MaxRemembered, accessKey, new Remembered(record, user, credential));
+        AddToCache(_credentialCache, MaxCachedCredentials, accessKey, new CachedCredential(record, user, credential));
         return credential;
     }
 
     public async ValueTask<Credential?> FindSessionAsync(string accessKey, string token, CancellationToken cancellationToken)
     {
-        _rememberedSessions.TryGetValue(token, out var remembered);
-        var grant = remembered?.Grant ?? tokens.TryOpen(token);
+        _sessionCache.TryGetValue(token, out var cached);
+        var grant = cached?.Grant ?? tokens.TryOpen(token);
         if (grant is null || grant.AccessKey != accessKey)
         {
             throw new S3Exception(S3Errors.InvalidToken);
@@ -69,7 +69,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
 
         if (grant.Session.ExpiresAt <= time.GetUtcNow())
         {
-            _rememberedSessions.TryRemove(token, out _);
+            _sessionCache.TryRemove(token, out _);
             throw new S3Exception(S3Errors.ExpiredToken);
         }
 
@@ -87,14 +87,14 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             return null;
         }
 
-        if (remembered is not null && IsSame(remembered.Principal, principal))
+        if (cached is not null && IsSame(cached.Principal, principal))
         {
-            return remembered.Credential;
+            return cached.Credential;
         }
 
         var account = await metadata.FindAccountAsync(grant.AccountId, cancellationToken);
         var credential = CredentialOf(grant, parent, principal, account?.DisplayName ?? grant.AccountId);
-        Remember(_rememberedSessions, MaxRememberedSessions, token, new RememberedSession(grant, principal, credential));
+        AddToCache(_sessionCache, MaxCachedSessions, token, new CachedSession(grant, principal, credential));
         return credential;
     }
 
@@ -104,13 +104,13 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
         var number = AccountNumber.Of(grant.AccountId);
         return new Credential(grant.AccessKey, grant.Secret, grant.AccountId, displayName, IsRoot: false, Active: true)
         {
-            HasAccountRights = grant.PrincipalKind == IdentityKind.AccountRoot && session.Policies is null,
+            HasFullAccountAccess = grant.PrincipalKind == IdentityKind.AccountRoot && session.Policies is null,
             AccountNumber = number,
             Arn = session.Kind switch
             {
-                SessionKind.Role => IdentityArn.OfSession(number, grant.Principal, session.Name),
-                SessionKind.Federated => IdentityArn.OfFederatedUser(number, session.Name),
-                _ => principal is null ? IdentityArn.OfRoot(number) : IdentityArn.Of(principal),
+                SessionKind.Role => IdentityArn.ForSession(number, grant.Principal, session.Name),
+                SessionKind.Federated => IdentityArn.ForFederatedUser(number, session.Name),
+                _ => principal is null ? IdentityArn.ForRoot(number) : IdentityArn.Of(principal),
             },
             PrincipalId = session.Kind switch
             {
@@ -132,7 +132,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
     private static string? ArnWithoutRow(CredentialRecord record)
         => record.IsAccountRoot ? null : IdentityArn.Of(AccountNumber.Of(record.AccountId), IdentityKind.User, "/", record.PrincipalId);
 
-    private static void Remember<T>(ConcurrentDictionary<string, T> cache, int limit, string key, T value)
+    private static void AddToCache<T>(ConcurrentDictionary<string, T> cache, int limit, string key, T value)
     {
         if (cache.Count >= limit)
         {
@@ -142,16 +142,16 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
         cache[key] = value;
     }
 
-    private static bool IsSame(CredentialRecord remembered, CredentialRecord record)
-        => ReferenceEquals(remembered, record) || (remembered.WrappedSecret.Span.SequenceEqual(record.WrappedSecret.Span)
-            && remembered with { WrappedSecret = default } == record with { WrappedSecret = default });
+    private static bool IsSame(CredentialRecord cached, CredentialRecord record)
+        => ReferenceEquals(cached, record) || (cached.WrappedSecret.Span.SequenceEqual(record.WrappedSecret.Span)
+            && cached with { WrappedSecret = default } == record with { WrappedSecret = default });
 
-    private static bool IsSame(IdentityRecord? remembered, IdentityRecord? record)
-        => ReferenceEquals(remembered, record)
-            || (remembered is not null && record is not null && remembered.Tags == record.Tags
-                && (remembered.Id, remembered.Path, remembered.Name) == (record.Id, record.Path, record.Name));
+    private static bool IsSame(IdentityRecord? cached, IdentityRecord? record)
+        => ReferenceEquals(cached, record)
+            || (cached is not null && record is not null && cached.Tags == record.Tags
+                && (cached.Id, cached.Path, cached.Name) == (record.Id, record.Path, record.Name));
 
-    private sealed record Remembered(CredentialRecord Record, IdentityRecord? User, Credential Credential);
+    private sealed record CachedCredential(CredentialRecord Record, IdentityRecord? User, Credential Credential);
 
-    private sealed record RememberedSession(SessionGrant Grant, IdentityRecord? Principal, Credential Credential);
+    private sealed record CachedSession(SessionGrant Grant, IdentityRecord? Principal, Credential Credential);
 }

@@ -20,9 +20,9 @@ internal static class AuthMechanisms
 
     /// <summary>Returns the mechanism that the request uses.</summary>
     /// <exception cref="S3Exception">InvalidArgument or InvalidRequest: the request uses multiple mechanisms or an unsupported one.</exception>
-    public static AuthMechanism Of(IncomingRequest request, SignatureV2Mode signatureV2)
+    public static AuthMechanism Detect(IncomingRequest request, SignatureV2Mode signatureV2)
     {
-        var query = OfQuery(request.Query);
+        var query = FromQuery(request.Query);
         if (!request.Headers.TryGetValue("Authorization", out var authorization))
         {
             return query == AuthMechanism.V2Query && signatureV2 == SignatureV2Mode.Off ? throw NotSupported() : query;
@@ -34,13 +34,13 @@ internal static class AuthMechanisms
         }
 
         // An empty Authorization header is a failed authentication attempt, not an anonymous request.
-        return authorization.ToString() is { Length: > 0 } text ? OfHeader(text, signatureV2) : throw new S3Exception(S3Errors.AccessDenied);
+        return authorization.ToString() is { Length: > 0 } text ? FromHeader(text, signatureV2) : throw new S3Exception(S3Errors.AccessDenied);
     }
 
-    public static S3Exception NotSupported() => new(S3Errors.InvalidRequest.Because(
+    public static S3Exception NotSupported() => new(S3Errors.InvalidRequest.WithMessage(
         "The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256."));
 
-    private static AuthMechanism OfHeader(string authorization, SignatureV2Mode signatureV2)
+    private static AuthMechanism FromHeader(string authorization, SignatureV2Mode signatureV2)
     {
         var space = authorization.IndexOf(' ', StringComparison.Ordinal);
         if (space <= 0)
@@ -60,7 +60,7 @@ internal static class AuthMechanisms
         };
     }
 
-    private static AuthMechanism OfQuery(S3Query query)
+    private static AuthMechanism FromQuery(S3Query query)
     {
         var found = AuthMechanism.None;
         foreach (var parameter in query.Parameters)

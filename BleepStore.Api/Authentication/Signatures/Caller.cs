@@ -28,13 +28,13 @@ internal abstract record Caller
     public sealed record Account(string AccountId, string DisplayName, string AccessKey, bool IsRoot) : Caller
     {
         /// <summary>True if the caller has full access to its account; false if it needs policies to grant permissions.</summary>
-        public bool HasAccountRights { get; init; } = true;
+        public bool HasFullAccountAccess { get; init; } = true;
 
         /// <summary>The 12-digit account number used in ARNs.</summary>
         public string AccountNumber { get => field ?? Authentication.Identities.AccountNumber.Of(AccountId); init; }
 
         /// <summary>The ARN of the account root, user or session.</summary>
-        public string Arn { get => field ?? IdentityArn.OfRoot(AccountNumber); init; }
+        public string Arn { get => field ?? IdentityArn.ForRoot(AccountNumber); init; }
 
         /// <summary>Unique id of the principal: the account number for its root, <c>AIDA…</c> for a user, <c>AROA…:session</c> for a role.</summary>
         public string PrincipalId { get => field ?? AccountNumber; init; }
@@ -59,8 +59,8 @@ internal abstract record Caller
 
         // Compare only the identifying fields; the others are derived from them.
         public bool Equals(Account? other)
-            => other is not null && (AccountId, DisplayName, AccessKey, IsRoot, HasAccountRights, Session)
-                == (other.AccountId, other.DisplayName, other.AccessKey, other.IsRoot, other.HasAccountRights, other.Session);
+            => other is not null && (AccountId, DisplayName, AccessKey, IsRoot, HasFullAccountAccess, Session)
+                == (other.AccountId, other.DisplayName, other.AccessKey, other.IsRoot, other.HasFullAccountAccess, other.Session);
 
         public override int GetHashCode() => HashCode.Combine(AccountId, AccessKey);
     }

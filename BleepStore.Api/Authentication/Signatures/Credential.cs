@@ -12,7 +12,7 @@ namespace BleepStore.Api.Authentication.Signatures;
 internal sealed record Credential(string AccessKey, string Secret, string AccountId, string DisplayName, bool IsRoot, bool Active)
 {
     /// <summary>Whether the key has full access to its account.</summary>
-    public bool HasAccountRights { get; init; } = true;
+    public bool HasFullAccountAccess { get; init; } = true;
 
     /// <summary>The account number, or null to derive it from the account ID.</summary>
     public string? AccountNumber { get; init; }
@@ -47,7 +47,7 @@ internal sealed record Credential(string AccessKey, string Secret, string Accoun
     /// <summary>The caller that this credential authenticates.</summary>
     public Caller.Account Caller => field ??= new Caller.Account(AccountId, DisplayName, AccessKey, IsRoot)
     {
-        HasAccountRights = HasAccountRights,
+        HasFullAccountAccess = HasFullAccountAccess,
         AccountNumber = AccountNumber!,
         Arn = Arn!,
         PrincipalId = PrincipalId!,

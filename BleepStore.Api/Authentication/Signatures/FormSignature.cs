@@ -36,7 +36,7 @@ internal sealed record FormSignature
     /// <exception cref="S3Exception">
     /// AccessDenied for an unsigned policy, InvalidToken for a token without a signature, InvalidArgument or InvalidRequest.
     /// </exception>
-    public FormSignature Checked(SignatureV2Mode signatureV2)
+    public FormSignature Validate(SignatureV2Mode signatureV2)
     {
         if (!IsSigned)
         {
@@ -65,7 +65,7 @@ internal sealed record FormSignature
             Require(Signature, "Signature");
             if (signatureV2 == SignatureV2Mode.Off)
             {
-                throw new S3Exception(S3Errors.InvalidRequest.Because(
+                throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
                     "The authorization mechanism you have provided is not supported. Please use AWS4-HMAC-SHA256."));
             }
         }
@@ -78,13 +78,13 @@ internal sealed record FormSignature
     /// <exception cref="S3Exception">The credential or date is malformed, or their dates differ.</exception>
     public CredentialScope Scope(string region)
     {
-        var scope = CredentialScope.Parse(Credential.AsMemory(), region, ClaimPlace.Form);
+        var scope = CredentialScope.Parse(Credential.AsMemory(), region, SignatureLocation.Form);
         if (!RequestTime.TryParseBasic(Date, out _))
         {
             throw new S3Exception(S3Errors.Argument("X-Amz-Date", Date, "X-Amz-Date must be formated via ISO8601 Long format"));
         }
 
-        scope.CheckDate(Date, ClaimPlace.Form);
+        scope.CheckDate(Date, SignatureLocation.Form);
         return scope;
     }
 

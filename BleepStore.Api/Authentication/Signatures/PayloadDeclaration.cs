@@ -37,19 +37,19 @@ internal readonly record struct PayloadDeclaration
 
     /// <summary>Reads the value for a SigV4 header-signed request, where it is required.</summary>
     /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is missing or not allowed.</exception>
-    public static PayloadDeclaration OfSignedHeader(IncomingRequest request)
-        => Checked(request, Find(request, isPresigned: false)
-            ?? throw new S3Exception(S3Errors.InvalidRequest.Because("Missing required header for this request: x-amz-content-sha256")));
+    public static PayloadDeclaration ForSignedHeader(IncomingRequest request)
+        => Validate(request, Find(request, isPresigned: false)
+            ?? throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Missing required header for this request: x-amz-content-sha256")));
 
     /// <summary>Reads the value for a presigned URL. Defaults to UNSIGNED-PAYLOAD.</summary>
     /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is not allowed.</exception>
-    public static PayloadDeclaration OfPresigned(IncomingRequest request)
-        => WithoutSignedChunks(Checked(request, Find(request, isPresigned: true) ?? UnsignedPayload));
+    public static PayloadDeclaration ForPresigned(IncomingRequest request)
+        => WithoutSignedChunks(Validate(request, Find(request, isPresigned: true) ?? UnsignedPayload));
 
     /// <summary>Reads the value for an anonymous or SigV2 request.</summary>
     /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is not allowed.</exception>
-    public static PayloadDeclaration OfOther(IncomingRequest request, bool isPresigned)
-        => WithoutSignedChunks(Checked(request, Find(request, isPresigned) ?? UnsignedPayload));
+    public static PayloadDeclaration ForV2OrAnonymous(IncomingRequest request, bool isPresigned)
+        => WithoutSignedChunks(Validate(request, Find(request, isPresigned) ?? UnsignedPayload));
 
     /// <summary>Whether each chunk has a signature chained from the request signature.</summary>
     public bool HasSignedChunks => Text is StreamingSigned or StreamingSignedTrailer;
@@ -102,7 +102,7 @@ internal readonly record struct PayloadDeclaration
         return found;
     }
 
-    private static PayloadDeclaration Checked(IncomingRequest request, string text)
+    private static PayloadDeclaration Validate(IncomingRequest request, string text)
     {
         switch (text)
         {
@@ -111,7 +111,7 @@ internal readonly record struct PayloadDeclaration
             case StreamingSigned or StreamingSignedTrailer or StreamingUnsignedTrailer:
                 if (!IsUpload(request))
                 {
-                    throw new S3Exception(S3Errors.InvalidRequest.Because(
+                    throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
                         $"x-amz-content-sha256 {text} is only allowed for PutObject and UploadPart."));
                 }
 
@@ -130,7 +130,7 @@ internal readonly record struct PayloadDeclaration
 
     private static PayloadDeclaration WithoutSignedChunks(PayloadDeclaration declaration) => !declaration.HasSignedChunks
         ? declaration
-        : throw new S3Exception(S3Errors.InvalidRequest.Because(
+        : throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
             $"x-amz-content-sha256 {declaration.Text} needs a request that is signed in its Authorization header with AWS4-HMAC-SHA256."));
 
     private static bool IsUpload(IncomingRequest request)

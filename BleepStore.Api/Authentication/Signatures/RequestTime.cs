@@ -50,7 +50,7 @@ internal static class RequestTime
     /// <summary>Creates the error for an expired presigned URL.</summary>
     public static S3Exception Expired(string? lifetimeSeconds, DateTimeOffset expires, DateTimeOffset now)
     {
-        var error = S3Errors.AccessDenied.Because("Request has expired");
+        var error = S3Errors.AccessDenied.WithMessage("Request has expired");
         error = lifetimeSeconds is null ? error : error.With("X-Amz-Expires", lifetimeSeconds);
         return new S3Exception(error.With("Expires", ToExtended(expires)).With("ServerTime", ToExtended(now)));
     }

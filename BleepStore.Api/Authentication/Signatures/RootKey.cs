@@ -57,13 +57,13 @@ internal sealed class RootKey
     public string ToHex() => Convert.ToHexStringLower(_keys[0].Key);
 
     /// <summary>Makes another key current and retains the previous keys for unwrapping.</summary>
-    public void Succeed(RootKey next) => _keys = [next._keys[0], .. _keys.Where(key => !key.Id.SequenceEqual(next._keys[0].Id))];
+    public void RotateTo(RootKey next) => _keys = [next._keys[0], .. _keys.Where(key => !key.Id.SequenceEqual(next._keys[0].Id))];
 
     /// <summary>Adds a previous key for unwrapping without changing the current key.</summary>
-    public void Remember(RootKey former) => _keys = [.. _keys, .. former._keys.Where(key => !_keys.Any(known => known.Id.SequenceEqual(key.Id)))];
+    public void AddPrevious(RootKey former) => _keys = [.. _keys, .. former._keys.Where(key => !_keys.Any(known => known.Id.SequenceEqual(key.Id)))];
 
     /// <summary>Returns true if the data was wrapped by the current key.</summary>
-    public bool IsWrappedByIt(ReadOnlySpan<byte> wrapped) => wrapped.Length >= HeaderSize && wrapped[1..HeaderSize].SequenceEqual(_keys[0].Id);
+    public bool IsWrappedByCurrentKey(ReadOnlySpan<byte> wrapped) => wrapped.Length >= HeaderSize && wrapped[1..HeaderSize].SequenceEqual(_keys[0].Id);
 
     /// <summary>Encrypts a secret. <see cref="Unwrap"/> requires the same key and context.</summary>
     /// <param name="context">Associated data such as <c>credential/AKID</c>. It is authenticated but not stored.</param>

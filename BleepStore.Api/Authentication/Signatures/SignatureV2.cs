@@ -44,7 +44,7 @@ internal static class SignatureV2
         var date = amzDate ?? request.Header("Date");
         if (date is null || !RequestTime.TryParseHttp(date, out var signedAt))
         {
-            throw new S3Exception(S3Errors.AccessDenied.Because("AWS authentication requires a valid Date or x-amz-date header"));
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage("AWS authentication requires a valid Date or x-amz-date header"));
         }
 
         RequestTime.CheckSkew(signedAt, date, now);
@@ -80,7 +80,7 @@ internal static class SignatureV2
 
         if (!long.TryParse(expires, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var seconds))
         {
-            throw new S3Exception(S3Errors.AccessDenied.Because($"Invalid date (should be seconds since epoch): {expires}"));
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage($"Invalid date (should be seconds since epoch): {expires}"));
         }
 
         if (now.ToUnixTimeSeconds() > seconds)
@@ -102,7 +102,7 @@ internal static class SignatureV2
             return;
         }
 
-        foreach (var path in OtherPaths(request))
+        foreach (var path in GetAlternatePaths(request))
         {
             using var other = WriteStringToSign(request, claim, path);
             if (MatchesAnyEncoding(secret, other.Written, claim.Signature))
@@ -115,12 +115,12 @@ internal static class SignatureV2
     }
 
     /// <summary>Returns equivalent paths that the client may have signed.</summary>
-    private static IEnumerable<string> OtherPaths(IncomingRequest request)
+    private static IEnumerable<string> GetAlternatePaths(IncomingRequest request)
     {
         // boto sends /bucket and signs /bucket/.
         return !request.IsVirtualHostStyle && request.Key is null && request.RawPath is [_, .., not '/']
-            ? PathForms.Of(request.RawPath).Prepend(request.RawPath + "/")
-            : PathForms.Of(request.RawPath);
+            ? PathEncodings.GetAlternatives(request.RawPath).Prepend(request.RawPath + "/")
+            : PathEncodings.GetAlternatives(request.RawPath);
     }
 
     /// <summary>Computes the Base64 HMAC-SHA1 and compares it with the signature in constant time.</summary>
@@ -135,7 +135,7 @@ internal static class SignatureV2
 
     private static bool MatchesAnyEncoding(string secret, ReadOnlySpan<byte> stringToSign, string signature)
         => Matches(secret, stringToSign, signature)
-            || Array.Exists(SignedEncodings.Others(stringToSign), other => Matches(secret, other, signature));
+            || Array.Exists(SignedEncodings.GetAlternatives(stringToSign), other => Matches(secret, other, signature));
 
     private static Utf8Writer WriteStringToSign(IncomingRequest request, in SignatureV2Claim claim, string path)
     {
@@ -245,6 +245,6 @@ internal static class SignatureV2
 
     private static string Once(string? already, string value) => already is null ? value : throw Incomplete();
 
-    private static S3Exception Incomplete() => new(S3Errors.AccessDenied.Because(
+    private static S3Exception Incomplete() => new(S3Errors.AccessDenied.WithMessage(
         "Query-string authentication requires the Signature, Expires and AWSAccessKeyId parameters"));
 }

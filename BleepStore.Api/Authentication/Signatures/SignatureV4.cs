@@ -36,7 +36,7 @@ internal static class SignatureV4
             return true;
         }
 
-        foreach (var host in request.OtherHosts)
+        foreach (var host in request.AlternateHosts)
         {
             using var canonical = CanonicalRequest.Write(request, claim, payloadHash, host);
             using var toSign = WriteStringToSign(claim, canonical.Written);
@@ -51,7 +51,7 @@ internal static class SignatureV4
 
     private static bool MatchesOtherEncoding(in SignatureV4Claim claim, ReadOnlySpan<byte> signingKey, ReadOnlySpan<byte> canonicalRequest)
     {
-        foreach (var bytes in SignedEncodings.Others(canonicalRequest))
+        foreach (var bytes in SignedEncodings.GetAlternatives(canonicalRequest))
         {
             using var toSign = WriteStringToSign(claim, bytes);
             if (Matches(signingKey, toSign.Written, claim.Signature.Span))

@@ -21,7 +21,7 @@ internal readonly record struct SignatureV4Claim
 }
 
 /// <summary>The location of a signature, which determines the error code for malformed values.</summary>
-internal enum ClaimPlace
+internal enum SignatureLocation
 {
     Header,
     Query,
@@ -48,28 +48,28 @@ internal readonly record struct CredentialScope
 
     /// <summary>Parses <c>AKID/date/region/service/aws4_request</c> and validates the scope for S3.</summary>
     /// <exception cref="S3Exception">AuthorizationHeaderMalformed or AuthorizationQueryParametersError.</exception>
-    public static CredentialScope Parse(ReadOnlyMemory<char> text, string expectedRegion, ClaimPlace place)
+    public static CredentialScope Parse(ReadOnlyMemory<char> text, string expectedRegion, SignatureLocation location)
     {
-        var scope = Split(text, place);
+        var scope = Split(text, location);
         if (!scope.ServiceName.SequenceEqual(Service))
         {
-            throw scope.Malformed($"incorrect service \"{scope.ServiceName}\". This endpoint belongs to \"s3\".", place);
+            throw scope.Malformed($"incorrect service \"{scope.ServiceName}\". This endpoint belongs to \"s3\".", location);
         }
 
         if (!scope.Region.SequenceEqual(expectedRegion))
         {
-            var error = scope.Malformed($"the region '{scope.Region}' is wrong; expecting '{expectedRegion}'", place).Error;
+            var error = scope.Malformed($"the region '{scope.Region}' is wrong; expecting '{expectedRegion}'", location).Error;
             throw new S3Exception(error.With("Region", expectedRegion));
         }
 
-        return scope.WithDate(place);
+        return scope.WithDate(location);
     }
 
     /// <summary>Reads <c>AKID/date/region/service/aws4_request</c> for any region and service.</summary>
     /// <exception cref="S3Exception">AuthorizationHeaderMalformed or AuthorizationQueryParametersError.</exception>
-    public static CredentialScope Parse(ReadOnlyMemory<char> text, ClaimPlace place) => Split(text, place).WithDate(place);
+    public static CredentialScope Parse(ReadOnlyMemory<char> text, SignatureLocation location) => Split(text, location).WithDate(location);
 
-    private static CredentialScope Split(ReadOnlyMemory<char> text, ClaimPlace place)
+    private static CredentialScope Split(ReadOnlyMemory<char> text, SignatureLocation location)
     {
         // Split from the right, because only the access key can contain slashes.
         Span<int> slashes = stackalloc int[4];
@@ -80,7 +80,7 @@ internal readonly record struct CredentialScope
             if (end <= 0)
             {
                 const string form = "the Credential is mal-formed; expecting \"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\".";
-                throw Malformed(form, place, text.ToString());
+                throw Malformed(form, location, text.ToString());
             }
 
             slashes[i] = end;
@@ -89,7 +89,7 @@ internal readonly record struct CredentialScope
         var terminator = text.Span[(slashes[3] + 1)..];
         if (!terminator.SequenceEqual(Terminator))
         {
-            throw Malformed($"incorrect terminal \"{terminator}\". This endpoint uses \"aws4_request\".", place, text.ToString());
+            throw Malformed($"incorrect terminal \"{terminator}\". This endpoint uses \"aws4_request\".", location, text.ToString());
         }
 
         return new CredentialScope { AccessKey = text.Span[..slashes[0]].ToString(), Scope = text[(slashes[0] + 1)..] };
@@ -97,21 +97,21 @@ internal readonly record struct CredentialScope
 
     /// <summary>Verifies that the scope date matches the request date.</summary>
     /// <exception cref="S3Exception">The dates differ.</exception>
-    public void CheckDate(ReadOnlySpan<char> amzDate, ClaimPlace place)
+    public void CheckDate(ReadOnlySpan<char> amzDate, SignatureLocation location)
     {
         if (!amzDate[..8].SequenceEqual(Date))
         {
             var message = $"Invalid credential date \"{Date}\". This date is not the same as X-Amz-Date: \"{amzDate[..8]}\".";
-            throw place == ClaimPlace.Query ? new S3Exception(S3Errors.AuthorizationQueryParametersError.Because(message)) : Malformed(message, place);
+            throw location == SignatureLocation.Query ? new S3Exception(S3Errors.AuthorizationQueryParametersError.WithMessage(message)) : Malformed(message, location);
         }
     }
 
-    private CredentialScope WithDate(ClaimPlace place)
+    private CredentialScope WithDate(SignatureLocation location)
     {
         var date = Scope.Span[..Scope.Span.IndexOf('/')];
         return date.Length == 8 && !date.ContainsAnyExceptInRange('0', '9')
             ? this
-            : throw Malformed($"incorrect date format \"{date}\". This date in the credential must be in the format \"yyyyMMdd\".", place);
+            : throw Malformed($"incorrect date format \"{date}\". This date in the credential must be in the format \"yyyyMMdd\".", location);
     }
 
     private ReadOnlySpan<char> Part(int index)
@@ -125,12 +125,12 @@ internal readonly record struct CredentialScope
         return rest[..rest.IndexOf('/')];
     }
 
-    private S3Exception Malformed(string detail, ClaimPlace place) => Malformed(detail, place, $"{AccessKey}/{Scope}");
+    private S3Exception Malformed(string detail, SignatureLocation location) => Malformed(detail, location, $"{AccessKey}/{Scope}");
 
-    private static S3Exception Malformed(string detail, ClaimPlace place, string credential) => new(place switch
+    private static S3Exception Malformed(string detail, SignatureLocation location, string credential) => new(location switch
     {
-        ClaimPlace.Query => S3Errors.AuthorizationQueryParametersError.Because("Error parsing the X-Amz-Credential parameter; " + detail),
-        ClaimPlace.Form => S3Errors.Argument("X-Amz-Credential", credential, detail),
-        _ => S3Errors.AuthorizationHeaderMalformed.Because("The authorization header is malformed; " + detail),
+        SignatureLocation.Query => S3Errors.AuthorizationQueryParametersError.WithMessage("Error parsing the X-Amz-Credential parameter; " + detail),
+        SignatureLocation.Form => S3Errors.Argument("X-Amz-Credential", credential, detail),
+        _ => S3Errors.AuthorizationHeaderMalformed.WithMessage("The authorization header is malformed; " + detail),
     });
 }

@@ -23,10 +23,10 @@ internal static class SignatureV4Header
         var authorization = request.Header("Authorization").AsMemory();
         var (credentialText, signedHeaders, signature) = Split(authorization[SignatureV4.Algorithm.Length..]);
         var credential = region is null
-            ? CredentialScope.Parse(credentialText, ClaimPlace.Header)
-            : CredentialScope.Parse(credentialText, region, ClaimPlace.Header);
+            ? CredentialScope.Parse(credentialText, SignatureLocation.Header)
+            : CredentialScope.Parse(credentialText, region, SignatureLocation.Header);
         var amzDate = SignedAt(request, now);
-        credential.CheckDate(amzDate, ClaimPlace.Header);
+        credential.CheckDate(amzDate, SignatureLocation.Header);
         return new SignatureV4Claim
         {
             Credential = credential,
@@ -102,8 +102,8 @@ internal static class SignatureV4Header
     }
 
     private static S3Exception NoDate()
-        => new(S3Errors.AccessDenied.Because("AWS authentication requires a valid Date or x-amz-date header"));
+        => new(S3Errors.AccessDenied.WithMessage("AWS authentication requires a valid Date or x-amz-date header"));
 
     private static S3Exception Malformed(string detail)
-        => new(S3Errors.AuthorizationHeaderMalformed.Because("The authorization header is malformed; " + detail));
+        => new(S3Errors.AuthorizationHeaderMalformed.WithMessage("The authorization header is malformed; " + detail));
 }

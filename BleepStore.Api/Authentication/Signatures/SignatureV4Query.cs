@@ -21,13 +21,13 @@ internal static class SignatureV4Query
             throw Error("X-Amz-Algorithm only supports \"AWS4-HMAC-SHA256\"");
         }
 
-        var credential = CredentialScope.Parse(parameters.Credential.AsMemory(), region, ClaimPlace.Query);
+        var credential = CredentialScope.Parse(parameters.Credential.AsMemory(), region, SignatureLocation.Query);
         if (!RequestTime.TryParseBasic(parameters.Date, out var signedAt))
         {
             throw Error("X-Amz-Date must be in the ISO8601 Long Format \"yyyyMMdd'T'HHmmss'Z'\"");
         }
 
-        credential.CheckDate(parameters.Date, ClaimPlace.Query);
+        credential.CheckDate(parameters.Date, SignatureLocation.Query);
         CheckLifetime(signedAt, parameters.Expires!, now);
         return new SignatureV4Claim
         {
@@ -61,7 +61,7 @@ internal static class SignatureV4Query
         if (signedAt - now > RequestTime.MaxSkew)
         {
             throw new S3Exception(S3Errors.AccessDenied
-                .Because("Request is not valid yet").With("ServerTime", RequestTime.ToExtended(now)));
+                .WithMessage("Request is not valid yet").With("ServerTime", RequestTime.ToExtended(now)));
         }
 
         if (now - signedAt > TimeSpan.FromSeconds(seconds))
@@ -70,7 +70,7 @@ internal static class SignatureV4Query
         }
     }
 
-    private static S3Exception Error(string message) => new(S3Errors.AuthorizationQueryParametersError.Because(message));
+    private static S3Exception Error(string message) => new(S3Errors.AuthorizationQueryParametersError.WithMessage(message));
 
     /// <summary>The signature parameters. Each must appear exactly once.</summary>
     private struct Parameters

@@ -7,15 +7,15 @@ internal static class SignedEncodings
 {
     /// <summary>Returns the encodings to try after UTF-8 fails. Empty for ASCII input.</summary>
     /// <param name="utf8">A canonical request or string to sign. Only its header values can be non-ASCII.</param>
-    public static byte[][] Others(ReadOnlySpan<byte> utf8)
+    public static byte[][] GetAlternatives(ReadOnlySpan<byte> utf8)
     {
         if (Ascii.IsValid(utf8))
         {
             return [];
         }
 
-        var letterByLetter = Encoding.UTF8.GetBytes(Encoding.Latin1.GetString(utf8));
+        var doubleEncoded = Encoding.UTF8.GetBytes(Encoding.Latin1.GetString(utf8));
         var text = Encoding.UTF8.GetString(utf8);
-        return text.AsSpan().ContainsAnyExceptInRange('\0', '\u00FF') ? [letterByLetter] : [Encoding.Latin1.GetBytes(text), letterByLetter];
+        return text.AsSpan().ContainsAnyExceptInRange('\0', '\u00FF') ? [doubleEncoded] : [Encoding.Latin1.GetBytes(text), doubleEncoded];
     }
 }

@@ -37,7 +37,7 @@ internal static class SignedHeaderList
         foreach (var header in request.Headers)
         {
             if (header.Key.StartsWith("x-amz-", StringComparison.OrdinalIgnoreCase)
-                && !request.HeadersOfLink.Contains(header.Key)
+                && !request.PromotedHeaders.Contains(header.Key)
                 && !PayloadDeclaration.NeedsNoSignature(header)
                 && !Contains(list, header.Key))
             {
@@ -67,8 +67,8 @@ internal static class SignedHeaderList
             {
                 const string rule = "must be a list of header names in lower case, sorted, each once, separated by semicolons";
                 throw new S3Exception(isPresigned
-                    ? S3Errors.AuthorizationQueryParametersError.Because($"X-Amz-SignedHeaders {rule}")
-                    : S3Errors.AuthorizationHeaderMalformed.Because($"The authorization header is malformed; SignedHeaders {rule}"));
+                    ? S3Errors.AuthorizationQueryParametersError.WithMessage($"X-Amz-SignedHeaders {rule}")
+                    : S3Errors.AuthorizationHeaderMalformed.WithMessage($"The authorization header is malformed; SignedHeaders {rule}"));
             }
 
             previous = name;
@@ -89,6 +89,6 @@ internal static class SignedHeaderList
     }
 
     private static S3Exception NotSigned(IEnumerable<string> names) => new(S3Errors.AccessDenied
-        .Because("There were headers present in the request which were not signed")
+        .WithMessage("There were headers present in the request which were not signed")
         .With("HeadersNotSigned", string.Join(", ", names)));
 }

@@ -11,26 +11,26 @@ namespace BleepStore.Api.Authentication.Signatures;
 /// </summary>
 internal sealed class SigningKeyCache(int capacity = 4096)
 {
-    private readonly Lock _turn = new();
-    private volatile ConcurrentDictionary<(string AccessKey, int Date), Entry> _young = new();
-    private volatile ConcurrentDictionary<(string AccessKey, int Date), Entry> _old = new();
+    private readonly Lock _lock = new();
+    private volatile ConcurrentDictionary<(string AccessKey, int Date), Entry> _current = new();
+    private volatile ConcurrentDictionary<(string AccessKey, int Date), Entry> _previous = new();
 
-    public int Count => _young.Count + _old.Count;
+    public int Count => _current.Count + _previous.Count;
 
     /// <summary>Returns the 32-byte signing key for a date in <c>yyyyMMdd</c> format.</summary>
     public ReadOnlyMemory<byte> Get(Credential credential, ReadOnlySpan<char> date, string region, string service)
     {
         var id = (credential.AccessKey, int.Parse(date, CultureInfo.InvariantCulture));
-        if ((_young.TryGetValue(id, out var entry) || _old.TryGetValue(id, out entry)) && entry.Matches(credential.Secret, region, service))
+        if ((_current.TryGetValue(id, out var entry) || _previous.TryGetValue(id, out entry)) && entry.Matches(credential.Secret, region, service))
         {
             return entry.Key;
         }
 
         entry = new Entry(credential.Secret, region, service, Derive(credential.Secret, date, region, service));
-        _young[id] = entry;
-        if (_young.Count > capacity)
+        _current[id] = entry;
+        if (_current.Count > capacity)
         {
-            Turn();
+            Rotate();
         }
 
         return entry.Key;
@@ -48,14 +48,14 @@ internal sealed class SigningKeyCache(int capacity = 4096)
         return HMACSHA256.HashData(key, "aws4_request"u8);
     }
 
-    private void Turn()
+    private void Rotate()
     {
-        lock (_turn)
+        lock (_lock)
         {
-            if (_young.Count > capacity)
+            if (_current.Count > capacity)
             {
-                _old = _young;
-                _young = new();
+                _previous = _current;
+                _current = new();
             }
         }
     }

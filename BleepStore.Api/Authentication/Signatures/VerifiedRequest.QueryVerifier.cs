@@ -17,7 +17,7 @@ internal sealed partial class VerifiedRequest
         public async ValueTask<(QueryService Service, Caller.Account Caller)> VerifyQueryAsync(
             IncomingRequest request, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
         {
-            if (!request.Headers.ContainsKey("Authorization") || AuthMechanisms.Of(request, SignatureV2Mode.Off) != AuthMechanism.V4Header)
+            if (!request.Headers.ContainsKey("Authorization") || AuthMechanisms.Detect(request, SignatureV2Mode.Off) != AuthMechanism.V4Header)
             {
                 throw new QueryException(QueryErrors.MissingAuthenticationToken);
             }
@@ -25,7 +25,7 @@ internal sealed partial class VerifiedRequest
             var now = time.GetUtcNow();
             var claim = SignatureV4Header.ParseQuery(request, now);
             var service = QueryService.Find(claim.Credential.ServiceName.ToString())
-                ?? throw new QueryException(QueryErrors.IncompleteSignature.Because(
+                ?? throw new QueryException(QueryErrors.IncompleteSignature.WithMessage(
                     $"Credential should be scoped to correct service: 'iam' or 'sts', not '{claim.Credential.ServiceName}'."));
             SignedHeaderList.Check(request, claim.SignedHeaders.Span, isPresigned: false);
             var token = FindSessionToken(request, AuthMechanism.V4Header);

@@ -20,9 +20,9 @@ internal sealed partial class VerifiedRequest
         /// <summary>Authenticates a request without reading its body.</summary>
         /// <exception cref="S3Exception">Authentication failed.</exception>
         public ValueTask<VerifiedRequest> VerifyAsync(IncomingRequest request, CancellationToken cancellationToken)
-            => request.Query.WithPlainPlus is { } query
+            => request.Query.WithLiteralPlus is { } query
                 ? VerifyEitherAsync(request, request with { Query = query }, cancellationToken)
-                : VerifyAsItIsAsync(request, cancellationToken);
+                : VerifyCoreAsync(request, cancellationToken);
 
         // A '+' in a query can be a space (form encoding) or a literal plus (RFC 3986), and proxies produce both. Use the interpretation that matches
         // the signature.
@@ -31,13 +31,13 @@ internal sealed partial class VerifiedRequest
         {
             try
             {
-                return await VerifyAsItIsAsync(request, cancellationToken);
+                return await VerifyCoreAsync(request, cancellationToken);
             }
             catch (S3Exception first)
             {
                 try
                 {
-                    return await VerifyAsItIsAsync(withPlainPlus, cancellationToken);
+                    return await VerifyCoreAsync(withPlainPlus, cancellationToken);
                 }
                 catch (S3Exception)
                 {
@@ -46,16 +46,16 @@ internal sealed partial class VerifiedRequest
             }
         }
 
-        private ValueTask<VerifiedRequest> VerifyAsItIsAsync(IncomingRequest request, CancellationToken cancellationToken)
+        private ValueTask<VerifiedRequest> VerifyCoreAsync(IncomingRequest request, CancellationToken cancellationToken)
         {
-            var mechanism = AuthMechanisms.Of(request, options.SignatureV2);
+            var mechanism = AuthMechanisms.Detect(request, options.SignatureV2);
             var token = FindSessionToken(request, mechanism);
             return mechanism switch
             {
                 AuthMechanism.V4Header => VerifyV4Async(
                     request,
                     SignatureV4Header.Parse(request, options.Region, time.GetUtcNow()),
-                    PayloadDeclaration.OfSignedHeader(request),
+                    PayloadDeclaration.ForSignedHeader(request),
                     token,
                     cancellationToken),
                 AuthMechanism.V4Query => VerifyV4Async(
@@ -80,8 +80,8 @@ internal sealed partial class VerifiedRequest
         {
             var caller = await VerifySignerAsync(request, form.Signature, cancellationToken);
             // Report a missing key before evaluating the policy.
-            var put = FormRequest.Of(request.Incoming, form);
-            var length = FileLength.Any;
+            var put = FormRequest.Create(request.Incoming, form);
+            var length = ContentLengthRange.Any;
             if (caller is Caller.Account)
             {
                 var policy = PostPolicy.Parse(form.Find("policy")!);
@@ -101,11 +101,11 @@ internal sealed partial class VerifiedRequest
         {
             if (request.Caller is not Caller.Anonymous)
             {
-                throw new S3Exception(S3Errors.InvalidArgument.Because(
+                throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
                     "Only one auth mechanism allowed; the form or the request may be signed, not both"));
             }
 
-            form = form.Checked(options.SignatureV2);
+            form = form.Validate(options.SignatureV2);
             if (!form.IsSigned)
             {
                 return request.Caller;
@@ -134,7 +134,7 @@ internal sealed partial class VerifiedRequest
 
         /// <summary>Derives a GET request for one object in a multi-object request, with the same caller.</summary>
         /// <param name="request">The authenticated multi-object request.</param>
-        public static VerifiedRequest OfObject(VerifiedRequest request, string? bucket, string? key) => new(
+        public static VerifiedRequest ForObject(VerifiedRequest request, string? bucket, string? key) => new(
             request.Incoming with { Method = HttpMethods.Get, Query = S3Query.Empty, Bucket = bucket, Key = key, Body = Stream.Null, ContentLength = 0 },
             request.Caller,
             FormPayload,
@@ -146,7 +146,7 @@ internal sealed partial class VerifiedRequest
             SignedHeaderList.Check(request, claim.SignedHeaders.Span, claim.IsPresigned);
 
             // Parse after the signed header check so that an unsigned payload header is reported as unsigned, not invalid.
-            var declared = payload ?? PayloadDeclaration.OfPresigned(request);
+            var declared = payload ?? PayloadDeclaration.ForPresigned(request);
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = _signingKeys.Get(credential, claim.Credential.Date, options.Region, CredentialScope.Service);
             SignatureV4.Check(request, claim, declared.Text, signingKey.Span);
@@ -158,7 +158,7 @@ internal sealed partial class VerifiedRequest
         {
             var credential = await GetActiveAsync(request, claim.AccessKey, token, cancellationToken);
             SignatureV2.Check(request, claim, credential.Secret);
-            var payload = PayloadDeclaration.OfOther(request, claim.IsPresigned);
+            var payload = PayloadDeclaration.ForV2OrAnonymous(request, claim.IsPresigned);
 
             // Verify first so that an invalid SigV2 header gets the same error as in AWS regions that still support it.
             if (!claim.IsPresigned && options.SignatureV2 != SignatureV2Mode.All)
@@ -182,7 +182,7 @@ internal sealed partial class VerifiedRequest
             // The listen address is validated at startup, but a reverse proxy can expose a loopback listener to remote clients.
             if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && (request.RemoteAddress is null || !IPAddress.IsLoopback(request.RemoteAddress)))
             {
-                throw new S3Exception(S3Errors.AccessDenied.Because(
+                throw new S3Exception(S3Errors.AccessDenied.WithMessage(
                     "The default credentials are accepted only from loopback addresses. Set auth.access_key and auth.secret_key on the server."));
             }
 
@@ -191,7 +191,7 @@ internal sealed partial class VerifiedRequest
 
         private static VerifiedRequest Anonymous(IncomingRequest request)
         {
-            var payload = PayloadDeclaration.OfOther(request, isPresigned: false);
+            var payload = PayloadDeclaration.ForV2OrAnonymous(request, isPresigned: false);
             return new VerifiedRequest(request, Caller.Anonymous.Instance, payload.ToMode(), isPresigned: false);
         }
 

@@ -24,7 +24,7 @@ internal sealed record AccessLogSettings(TimeSpan Interval)
 /// crash loses buffered lines.
 /// </summary>
 internal sealed partial class AccessLogDelivery(
-    IMetadataStore metadata, BlobWriter blobs, EncryptionRules encryptions, AccessLogBuffer buffer, AccessLogRights rights, AccessLogSettings settings,
+    IMetadataStore metadata, BlobWriter blobs, EncryptionRules encryptions, AccessLogBuffer buffer, AccessLogPolicy permissions, AccessLogSettings settings,
     EventIntents events, TimeProvider time, ILogger<AccessLogDelivery> logger) : BackgroundService
 {
     /// <summary>Flushes the buffer and returns the number of log objects written.</summary>
@@ -63,9 +63,9 @@ internal sealed partial class AccessLogDelivery(
         await Task.Yield();
         while (true)
         {
-            using var turn = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
-            await Task.WhenAny(Task.Delay(settings.Interval, time, turn.Token), buffer.WaitUntilFullAsync(turn.Token));
-            await turn.CancelAsync();
+            using var wait = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+            await Task.WhenAny(Task.Delay(settings.Interval, time, wait.Token), buffer.WaitUntilFullAsync(wait.Token));
+            await wait.CancelAsync();
             if (stoppingToken.IsCancellationRequested)
             {
                 return;
@@ -85,18 +85,18 @@ internal sealed partial class AccessLogDelivery(
             return false;
         }
 
-        var key = AccessLogKey.Of(
+        var key = AccessLogKey.Create(
             log.Source,
             log.Target,
             log.Day?.ToDateTime(TimeOnly.MinValue) ?? time.GetUtcNow().UtcDateTime,
             Convert.ToHexString(RandomNumberGenerator.GetBytes(8)));
-        if (rights.IsDenied(log.Source, target, key))
+        if (permissions.IsDenied(log.Source, target, key))
         {
             Log.Denied(logger, log.Source.Name, target.Name);
             return false;
         }
 
-        var intent = events.OfStore(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", target);
+        var intent = events.ForServer(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", target);
         var encryption = await encryptions.ForBucketAsync(target, cancellationToken);
         using var lines = new MemoryStream(log.Lines.WrittenMemory.ToArray(), writable: false);
         await using var content = new DigestingStream(lines, ChecksumAlgorithm.Crc64Nvme);
@@ -115,7 +115,7 @@ internal sealed partial class AccessLogDelivery(
                 {
                     Key = key,
                     Size = lines.Length,
-                    ETag = encryption?.Key.ETagOf(md5) ?? Convert.ToHexStringLower(md5),
+                    ETag = encryption?.Key.ComputeETag(md5) ?? Convert.ToHexStringLower(md5),
                     Headers = new ContentHeaders(ContentType: "text/plain"),
                     Acl = new AccessControlList(
                         target.OwnerId,
@@ -129,7 +129,7 @@ internal sealed partial class AccessLogDelivery(
             },
             written,
             cancellationToken);
-        events.Made(intent);
+        events.OnCommitted(intent);
         return outcome.IsDone;
     }
 

@@ -11,8 +11,8 @@ internal sealed partial class BackgroundWork(
     BlobSweeper sweeper,
     GarbageCollector collector,
     UploadReaper reaper,
-    LifecycleWork lifecycle,
-    ServerPresence presence,
+    LifecycleWorker lifecycle,
+    Heartbeat presence,
     TimeProvider time,
     ILogger<BackgroundWork> logger) : BackgroundService
 {
@@ -29,7 +29,7 @@ internal sealed partial class BackgroundWork(
 
     private async ValueTask<bool> CollectAsync(CancellationToken cancellationToken)
     {
-        await presence.FindOthersAsync(cancellationToken);
+        await presence.RefreshPeersAsync(cancellationToken);
         return await collector.CollectBatchAsync(cancellationToken);
     }
 

@@ -34,7 +34,7 @@ internal sealed partial class BlobSweeper(
 
         if (metadata.IsShared)
         {
-            await WriteQueue.RunLeftAsync(metadata, time, cancellationToken);
+            await WriteQueue.RecoverAsync(metadata, time, cancellationToken);
         }
 
         if (!await ownership.VerifyAsync(cancellationToken))

@@ -11,7 +11,7 @@ namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
 /// Deletes the blobs listed in garbage rows once no reader uses them, and then deletes the rows. Deletion is idempotent, so a crash between the two
-/// steps is harmless. <see cref="GarbageTurns"/> retries entries that are in use or could not be deleted.
+/// steps is harmless. <see cref="GarbageScheduler"/> retries entries that are in use or could not be deleted.
 /// </summary>
 #pragma warning disable CA1001 // The semaphore never allocates a wait handle.
 internal sealed partial class GarbageCollector(
@@ -30,14 +30,14 @@ internal sealed partial class GarbageCollector(
     private const int RowsPerCommand = 48;
 
     // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.
-    private static readonly TimeSpan BetweenWarnings = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(10);
 
-    private readonly GarbageTurns _turns = new(metadata, time);
+    private readonly GarbageScheduler _scheduler = new(metadata, time);
     private readonly DeletionGrace _grace = new(metadata, settings.GracePeriod, time);
     private readonly SemaphoreSlim _gate = new(1);
     private int _failedRows;
     private Exception? _failure;
-    private long? _toldAt;
+    private long? _warnedAt;
 
     /// <summary>Collects one batch. Returns false when no more garbage is eligible.</summary>
     public async ValueTask<bool> CollectBatchAsync(CancellationToken cancellationToken)
@@ -56,16 +56,16 @@ internal sealed partial class GarbageCollector(
             var published = metadata.PublishedSequence;
             var upTo = Math.Min(readers.Oldest(published), graceLimit);
             var held = readers.Held();
-            var (entries, hasMore) = await _turns.NextAsync(upTo, held, RowsPerCommand, cancellationToken);
+            var (entries, hasMore) = await _scheduler.NextAsync(upTo, held, RowsPerCommand, cancellationToken);
             if (entries.Count > 0)
             {
                 // A separate method, so that a server without garbage does not load or JIT-compile it.
                 await CollectAsync(entries, held, cancellationToken);
             }
 
-            if (!hasMore && Interlocked.Exchange(ref _failedRows, 0) is var count and > 0 && (_toldAt is not { } toldAt || time.GetElapsedTime(toldAt) >= BetweenWarnings))
+            if (!hasMore && Interlocked.Exchange(ref _failedRows, 0) is var count and > 0 && (_warnedAt is not { } warnedAt || time.GetElapsedTime(warnedAt) >= WarningInterval))
             {
-                _toldAt = time.GetTimestamp();
+                _warnedAt = time.GetTimestamp();
                 Log.NotDeleted(logger, count, _failure);
             }
 
@@ -85,7 +85,7 @@ internal sealed partial class GarbageCollector(
         {
             if (!await ownership.VerifyAsync(cancellationToken))
             {
-                _turns.Leave();
+                _scheduler.ScheduleRetry();
                 return;
             }
 
@@ -97,18 +97,18 @@ internal sealed partial class GarbageCollector(
 
             if (!done.IsEmpty)
             {
-                await ForgetAsync(done, cancellationToken);
+                await DeleteRowsAsync(done, cancellationToken);
             }
         }
         catch
         {
-            _turns.Leave();
+            _scheduler.ScheduleRetry();
             throw;
         }
 
         if (done.Count < entries.Count)
         {
-            _turns.Leave();
+            _scheduler.ScheduleRetry();
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed partial class GarbageCollector(
             new ParallelOptions { MaxDegreeOfParallelism = RowsPerCommand, CancellationToken = cancellationToken },
             async (entry, token) => await CollectAsync(entry, held, done, token));
 
-    private async ValueTask ForgetAsync(ConcurrentBag<GarbageEntry> done, CancellationToken cancellationToken)
+    private async ValueTask DeleteRowsAsync(ConcurrentBag<GarbageEntry> done, CancellationToken cancellationToken)
     {
         crashPoints.Hit("collect.deleted");
         var command = new CollectGarbage
@@ -187,7 +187,7 @@ internal sealed partial class GarbageCollector(
         GarbageEntry entry, HeldContents held, IReadOnlySet<int> keep, bool withManifest, CancellationToken cancellationToken)
     {
         var uploadId = entry.UploadId!;
-        var isWhole = true;
+        var isComplete = true;
         Exception? failure = null;
         for (var after = 0; ;)
         {
@@ -204,11 +204,11 @@ internal sealed partial class GarbageCollector(
 
             after = page[^1].PartNumber;
             var dropped = page.Where(part => !keep.Contains(part.PartNumber)).ToImmutableArray();
-            var gone = dropped.RemoveAll(part => part.Segments.Any(segment => held.Holds(segment.BlobId, entry.Sequence)));
-            isWhole &= gone.Length == dropped.Length;
-            if (!gone.IsEmpty)
+            var deletable = dropped.RemoveAll(part => part.Segments.Any(segment => held.Holds(segment.BlobId, entry.Sequence)));
+            isComplete &= deletable.Length == dropped.Length;
+            if (!deletable.IsEmpty)
             {
-                failure = await ForgetPartsAsync(uploadId, gone, cancellationToken) ?? failure;
+                failure = await DeletePartsAsync(uploadId, deletable, cancellationToken) ?? failure;
             }
         }
 
@@ -217,20 +217,20 @@ internal sealed partial class GarbageCollector(
             throw failure;
         }
 
-        if (withManifest && isWhole)
+        if (withManifest && isComplete)
         {
             await metadata.ExecuteAsync(new CollectGarbage { Time = time.GetUtcNow(), Manifests = [uploadId] }, cancellationToken);
         }
 
-        return isWhole;
+        return isComplete;
     }
 
     /// <summary>Deletes as many of the parts as possible, and returns one of the errors if any deletion failed.</summary>
-    private async ValueTask<Exception?> ForgetPartsAsync(string uploadId, ImmutableArray<PartRecord> gone, CancellationToken cancellationToken)
+    private async ValueTask<Exception?> DeletePartsAsync(string uploadId, ImmutableArray<PartRecord> deletable, CancellationToken cancellationToken)
     {
         var left = new ConcurrentDictionary<int, Exception>();
         await Parallel.ForEachAsync(
-            gone.SelectMany(part => part.Segments, (part, segment) => (part.PartNumber, Segment: segment)),
+            deletable.SelectMany(part => part.Segments, (part, segment) => (part.PartNumber, Segment: segment)),
             new ParallelOptions { MaxDegreeOfParallelism = RowsPerCommand, CancellationToken = cancellationToken },
             async (piece, token) =>
             {
@@ -243,8 +243,8 @@ internal sealed partial class GarbageCollector(
                     left[piece.PartNumber] = e;
                 }
             });
-        gone = gone.RemoveAll(part => left.ContainsKey(part.PartNumber));
-        if (gone.IsEmpty)
+        deletable = deletable.RemoveAll(part => left.ContainsKey(part.PartNumber));
+        if (deletable.IsEmpty)
         {
             return left.Values.FirstOrDefault();
         }
@@ -252,8 +252,8 @@ internal sealed partial class GarbageCollector(
         var command = new CollectGarbage
         {
             Time = time.GetUtcNow(),
-            Parts = [.. gone.Select(part => (uploadId, part.PartNumber))],
-            Blobs = [.. gone.SelectMany(part => part.Segments).Select(segment => segment.BlobId)],
+            Parts = [.. deletable.Select(part => (uploadId, part.PartNumber))],
+            Blobs = [.. deletable.SelectMany(part => part.Segments).Select(segment => segment.BlobId)],
         };
         await metadata.ExecuteAsync(command, cancellationToken);
         return left.Values.FirstOrDefault();

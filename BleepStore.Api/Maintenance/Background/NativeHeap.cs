@@ -20,7 +20,7 @@ internal static partial class NativeHeap
     ];
 
     /// <summary>Applies the limits. Call before starting threads. Does nothing without glibc.</summary>
-    public static void Bound()
+    public static void ApplyLimits()
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -37,7 +37,7 @@ internal static partial class NativeHeap
     }
 
     /// <summary>Returns free pages to the system.</summary>
-    public static void GiveBack()
+    public static void ReleaseFreePages()
     {
         if (OperatingSystem.IsLinux())
         {

@@ -63,7 +63,7 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
         var history = await BootHistory.ReadAsync(metadata, boot, cancellationToken);
         if (!ownership.Settings.IsReadOnly)
         {
-            await WriteQueue.RunLeftAsync(metadata, time, cancellationToken);
+            await WriteQueue.RecoverAsync(metadata, time, cancellationToken);
         }
 
         foreach (var blob in await FindUnreferencedAsync(candidates.FindAll(blob => !history.Running.Contains(blob.Id.Boot)), cancellationToken))

@@ -6,7 +6,7 @@ namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>Reads a blob from its packs. Each piece is verified before it is returned, and another copy is tried if it is corrupt.</summary>
 /// <param name="loaded">A pack that is already in memory, if any.</param>
-internal sealed class BackupBlobStream(PackCatalog catalog, BackupBlob blob, (CatalogPack? Pack, ReadOnlyMemory<byte> Data) loaded = default) : ForwardStream
+internal sealed class BackupBlobStream(PackCatalog catalog, BackupBlob blob, (CatalogPack? Pack, ReadOnlyMemory<byte> Data) loaded = default) : ReadOnlyStream
 {
     private readonly IncrementalHash? _md5 = blob.Md5.Length == 0 ? null : IncrementalHash.CreateHash(HashAlgorithmName.MD5);
     private IMemoryOwner<byte>? _buffer;

@@ -6,5 +6,5 @@ namespace BleepStore.Api.Maintenance.Backups;
 internal sealed class BackupCorruptException(string file)
     : IOException($"Backup file {file} is missing or corrupt. Run bleepstore backup verify, then choose an intact snapshot with --snapshot.")
 {
-    public Finding Finding { get; } = new(FindingKind.RecordInconsistent, Place.Nowhere, $"{file} is missing or corrupt");
+    public Finding Finding { get; } = new(FindingKind.RecordInconsistent, ObjectLocation.Unknown, $"{file} is missing or corrupt");
 }

@@ -6,11 +6,11 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <summary>Runs a server's backups in the background, one at a time.</summary>
 internal sealed partial class BackupJobs : IAsyncDisposable
 {
-    private readonly BackupWork _work;
+    private readonly BackupRunner _work;
     private readonly BackupStatus _status;
     private readonly ILogger<BackupJobs> _logger;
 
-    public BackupJobs(BackupWork work, BackupStatus status, TimeProvider time, ILogger<BackupJobs> logger)
+    public BackupJobs(BackupRunner work, BackupStatus status, TimeProvider time, ILogger<BackupJobs> logger)
     {
         (_work, _status, _logger) = (work, status, logger);
         Slot = new CheckSlot("backup", finding => Log.Damage(_logger, finding), LogEnd, time);

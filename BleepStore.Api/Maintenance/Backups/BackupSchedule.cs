@@ -9,11 +9,11 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// </summary>
 internal sealed partial class BackupSchedule(
     BackupJobs jobs,
-    BackupWork work,
+    BackupRunner work,
     BackupStatus status,
     BackupOptions options,
     Func<IBackupTarget> openTarget,
-    ServerPresence presence,
+    Heartbeat presence,
     TimeProvider time,
     ILogger<BackupSchedule> logger) : BackgroundService
 {
@@ -64,7 +64,7 @@ internal sealed partial class BackupSchedule(
         }
 
         await jobs.TryStartAsync(openTarget(), new BackupSettings(options.Keep == 0 ? null : options.Keep, BytesPerSecond: options.Rate, IsScheduled: true));
-        await jobs.Slot.Ended.WaitAsync(cancellationToken);
+        await jobs.Slot.Completion.WaitAsync(cancellationToken);
         return _retryDelay;
     }
 

@@ -10,7 +10,7 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>Copies the blobs that the target lacks into packs. Unreadable blobs are reported and skipped.</summary>
-internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage storage, SnapshotWriter snapshot, Pace pace) : IDisposable
+internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage storage, SnapshotWriter snapshot, Throttle pace) : IDisposable
 {
     private const int ConcurrentPacks = 4;
 
@@ -125,7 +125,7 @@ internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage
         await _pacing.WaitAsync(cancellationToken);
         try
         {
-            await pace.SpendAsync(length, cancellationToken);
+            await pace.WaitAsync(length, cancellationToken);
         }
         finally
         {

@@ -39,7 +39,7 @@ internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? mani
         if (_lost - (progress.Tally().Damaged - before) is > 0 and var repaired)
         {
             var detail = $"{repaired} blobs or metadata chunks of snapshot {manifest.Name} were missing or corrupt in the target and were copied again";
-            progress.Report(new Finding(FindingKind.BlobMissing, Place.Nowhere, detail, IsRepaired: true));
+            progress.Report(new Finding(FindingKind.BlobMissing, ObjectLocation.Unknown, detail, IsRepaired: true));
         }
     }
 }

@@ -47,7 +47,7 @@ internal static class SnapshotCheck
     {
         try
         {
-            _ = InlineBody.Open(new BlobId(segment.BlobId), row.InlineBody, BlobWriter.ToBlob(segment).Length);
+            _ = InlineBody.Verify(new BlobId(segment.BlobId), row.InlineBody, BlobWriter.ToBlob(segment).Length);
             return true;
         }
         catch (BlobCorruptException)
@@ -57,11 +57,11 @@ internal static class SnapshotCheck
     }
 
     public static Finding CorruptFile(string file, string snapshot)
-        => new(FindingKind.RecordInconsistent, Place.Nowhere, $"{file} is missing or corrupt, so snapshot {snapshot} cannot be restored");
+        => new(FindingKind.RecordInconsistent, ObjectLocation.Unknown, $"{file} is missing or corrupt, so snapshot {snapshot} cannot be restored");
 
     /// <summary>Identifies the object or part in a row.</summary>
-    public static Place PlaceOf(SnapshotRow row, IReadOnlyDictionary<long, string> buckets)
+    public static ObjectLocation PlaceOf(SnapshotRow row, IReadOnlyDictionary<long, string> buckets)
         => row.Record is PartRecord part
-            ? new Place(buckets.GetValueOrDefault(row.BucketId), row.Key, VersionId: null, part.UploadId, part.PartNumber)
-            : new Place(buckets.GetValueOrDefault(row.BucketId), (row.Record as ObjectRecord)?.Key, (row.Record as ObjectRecord)?.VersionId);
+            ? new ObjectLocation(buckets.GetValueOrDefault(row.BucketId), row.Key, VersionId: null, part.UploadId, part.PartNumber)
+            : new ObjectLocation(buckets.GetValueOrDefault(row.BucketId), (row.Record as ObjectRecord)?.Key, (row.Record as ObjectRecord)?.VersionId);
 }

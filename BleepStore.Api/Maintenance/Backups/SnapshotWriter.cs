@@ -95,7 +95,7 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
     private void RequireKey(ReadOnlyMemory<byte> wrapped)
     {
-        if (rootKey?.IsWrappedByIt(wrapped.Span) == false)
+        if (rootKey?.IsWrappedByCurrentKey(wrapped.Span) == false)
         {
             throw new BackupTargetException("Some secrets are not wrapped with the current root key. Wait for the key rotation to finish, then run the backup again.");
         }

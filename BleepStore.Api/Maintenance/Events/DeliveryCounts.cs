@@ -7,18 +7,18 @@ namespace BleepStore.Api.Maintenance.Events;
 internal sealed class TargetCounts
 {
     private long _delivered;
-    private long _refused;
+    private long _rejected;
     private long _latencyTicks;
 
     public long Delivered => Interlocked.Read(ref _delivered);
 
-    public long Refused => Interlocked.Read(ref _refused);
+    public long Rejected => Interlocked.Read(ref _rejected);
 
     /// <summary>The total time from creation to acknowledgment across all delivered events.</summary>
     public TimeSpan Latency => new(Interlocked.Read(ref _latencyTicks));
 
     /// <summary>The reason delivery is paused, or null if it is running.</summary>
-    public string? Fault { get; set; }
+    public string? PauseReason { get; set; }
 
     public void Add(TimeSpan latency)
     {
@@ -26,7 +26,7 @@ internal sealed class TargetCounts
         Interlocked.Add(ref _latencyTicks, latency.Ticks);
     }
 
-    public void AddRefusal() => Interlocked.Increment(ref _refused);
+    public void AddRejection() => Interlocked.Increment(ref _rejected);
 }
 
 /// <summary>Counts and logs event delivery results. Thread-safe.</summary>
@@ -41,30 +41,30 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
 
     public void Refused(string target, string eventId, string reason, bool isLast)
     {
-        Of(target).AddRefusal();
+        Of(target).AddRejection();
         if (isLast)
         {
-            Log.GivenUp(logger, eventId, target, reason);
+            Log.DeadLettered(logger, eventId, target, reason);
         }
         else
         {
-            Log.Refused(logger, eventId, target, reason);
+            Log.Rejected(logger, eventId, target, reason);
         }
     }
 
     public void Paused(string target, string reason)
     {
-        Of(target).Fault = reason;
+        Of(target).PauseReason = reason;
         Log.Paused(logger, target, reason);
     }
 
     public void Resumed(string target)
     {
-        Of(target).Fault = null;
+        Of(target).PauseReason = null;
         Log.Resumed(logger, target);
     }
 
-    public void Displaced(int events) => Log.Displaced(logger, events);
+    public void Displaced(int events) => Log.Evicted(logger, events);
 
     public void Failed(string target, Exception exception) => Log.Failed(logger, target, exception);
 
@@ -73,10 +73,10 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
     private static partial class Log
     {
         [LoggerMessage(1501, LogLevel.Warning, "Event {EventId} was rejected by {Target} and will be retried: {Reason}")]
-        public static partial void Refused(ILogger logger, string eventId, string target, string reason);
+        public static partial void Rejected(ILogger logger, string eventId, string target, string reason);
 
         [LoggerMessage(1502, LogLevel.Error, "Event {EventId} was rejected by {Target} and moved to the dead-letter queue: {Reason}")]
-        public static partial void GivenUp(ILogger logger, string eventId, string target, string reason);
+        public static partial void DeadLettered(ILogger logger, string eventId, string target, string reason);
 
         [LoggerMessage(1503, LogLevel.Warning, "Paused event delivery to {Target}; events are queued until it recovers: {Reason}")]
         public static partial void Paused(ILogger logger, string target, string reason);
@@ -85,7 +85,7 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
         public static partial void Resumed(ILogger logger, string target);
 
         [LoggerMessage(1505, LogLevel.Warning, "Event queue full; evicted the {Count} oldest events")]
-        public static partial void Displaced(ILogger logger, int count);
+        public static partial void Evicted(ILogger logger, int count);
 
         [LoggerMessage(1506, LogLevel.Error, "Event delivery to {Target} failed; retrying")]
         public static partial void Failed(ILogger logger, string target, Exception exception);

@@ -11,9 +11,9 @@ namespace BleepStore.Api.Maintenance.Events;
 
 /// <summary>Event targets and delivery settings.</summary>
 /// <param name="Targets">The name and sink factory of each target.</param>
-/// <param name="All">The target that receives all events, if any.</param>
+/// <param name="GlobalTarget">The target that receives all events, if any.</param>
 /// <param name="Dispatch">Retry and queue limits.</param>
-internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEventSink> Create)> Targets, string? All, DispatchSettings Dispatch)
+internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEventSink> Create)> Targets, string? GlobalTarget, DispatchSettings Dispatch)
 {
     /// <summary>Determines when a write is acknowledged to the client.</summary>
     public WriteMode Consistency { get; init; }
@@ -21,7 +21,7 @@ internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEvent
     /// <summary>Whether native events use the CloudEvents format.</summary>
     public bool UsesCloudEvents { get; init; }
 
-    public static readonly DeliverySettings None = new([], All: null, new DispatchSettings());
+    public static readonly DeliverySettings None = new([], GlobalTarget: null, new DispatchSettings());
 }
 
 /// <summary>Delivers outbox events in the background. Stays idle if there are no targets, subscribers or pending events.</summary>
@@ -32,13 +32,13 @@ internal sealed class EventDelivery : BackgroundService
     private readonly DispatchContext _context;
     private readonly LiveEvents _live;
     private readonly DeliveryCounts _counts;
-    private readonly ServerPresence _presence;
+    private readonly Heartbeat _heartbeat;
     private EventDispatcher? _dispatcher;
 
     public EventDelivery(
-        DeliverySettings settings, LiveEvents live, IMetadataStore metadata, StoreRegion region, DeliveryCounts counts, ServerPresence presence, TimeProvider time)
+        DeliverySettings settings, LiveEvents live, IMetadataStore metadata, StoreRegion region, DeliveryCounts counts, Heartbeat heartbeat, TimeProvider time)
     {
-        _presence = presence;
+        _heartbeat = heartbeat;
         (_live, _counts) = (live, counts);
         _settings = settings;
         _metadata = metadata;
@@ -50,15 +50,15 @@ internal sealed class EventDelivery : BackgroundService
     public bool IsFull => _dispatcher?.IsFull ?? false;
 
     /// <summary>The most recent outbox counts.</summary>
-    public OutboxCounters Waiting => _dispatcher?.Waiting ?? default;
+    public OutboxCounters Pending => _dispatcher?.Waiting ?? default;
 
     public bool HasTargets => !_settings.Targets.IsEmpty;
 
     /// <summary>Describes the first paused target, or returns null if none is paused.</summary>
-    public string? FindFault() => _counts.Targets.Select(target => target.Value.Fault is { } fault ? $"{target.Key}: {fault}" : null).FirstOrDefault(fault => fault is not null);
+    public string? FindPauseReason() => _counts.Targets.Select(target => target.Value.PauseReason is { } fault ? $"{target.Key}: {fault}" : null).FirstOrDefault(fault => fault is not null);
 
     /// <summary>The targets that currently receive all events.</summary>
-    public ImmutableArray<string> ToldOfAll => (_settings.All, _live.IsWatched) switch
+    public ImmutableArray<string> GlobalTargets => (_settings.GlobalTarget, _live.IsWatched) switch
     {
         (null, false) => [],
         (null, true) => [LiveEvents.Name],
@@ -80,7 +80,7 @@ internal sealed class EventDelivery : BackgroundService
             await _live.Watched.WaitAsync(stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await _presence.WhileLeadingAsync(DeliverAsync, stoppingToken);
+        await _heartbeat.RunWhileLeaderAsync(DeliverAsync, stoppingToken);
     }
 
     private async Task DeliverAsync(CancellationToken cancellationToken)

@@ -9,7 +9,7 @@ internal sealed class LiveEvents : IEventSink
     public const string Name = "live";
 
     // A subscriber that falls further behind loses the oldest events.
-    private const int MostUnread = 10_000;
+    private const int MaxBufferedEvents = 10_000;
 
     private readonly TaskCompletionSource _watched = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ImmutableArray<Channel<ReadOnlyMemory<byte>>> _watchers = [];
@@ -23,7 +23,7 @@ internal sealed class LiveEvents : IEventSink
     /// <summary>Streams new events as JSON documents.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> WatchAsync([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var channel = Channel.CreateBounded<ReadOnlyMemory<byte>>(new BoundedChannelOptions(MostUnread) { FullMode = BoundedChannelFullMode.DropOldest });
+        var channel = Channel.CreateBounded<ReadOnlyMemory<byte>>(new BoundedChannelOptions(MaxBufferedEvents) { FullMode = BoundedChannelFullMode.DropOldest });
         ImmutableInterlocked.Update(ref _watchers, (watchers, added) => watchers.Add(added), channel);
         _watched.TrySetResult();
         try
@@ -35,7 +35,7 @@ internal sealed class LiveEvents : IEventSink
         }
         finally
         {
-            ImmutableInterlocked.Update(ref _watchers, (watchers, gone) => watchers.Remove(gone), channel);
+            ImmutableInterlocked.Update(ref _watchers, (watchers, removed) => watchers.Remove(removed), channel);
         }
     }
 

@@ -22,7 +22,7 @@ internal static class CheckJson
     public static string ProgressLine(CheckRun run)
     {
         var tally = run.Tally();
-        return Write(new ProgressView("progress", run.Name, run.Phase, run.Share, tally.Records, tally.BytesRead, tally.Damaged, tally.Orphans));
+        return Write(new ProgressView("progress", run.Name, run.Phase, run.Progress, tally.Records, tally.BytesRead, tally.Damaged, tally.Orphans));
     }
 
     public static string SummaryLine(CheckRun run)
@@ -31,7 +31,7 @@ internal static class CheckJson
         return Write(new SummaryView(
             "summary",
             run.Name,
-            Word(run.State),
+            FormatState(run.State),
             run.Failure,
             run.Limitation,
             tally.Records,
@@ -46,7 +46,7 @@ internal static class CheckJson
     public static string SnapshotLine(string name, string target) => Write(new SnapshotView("snapshot", name, target));
 
     /// <summary>Updates a local run from a server's <see cref="View"/> response and reports any new findings.</summary>
-    public static void Follow(CheckRun run, JsonElement view, ref int reported)
+    public static void ApplyRemoteStatus(CheckRun run, JsonElement view, ref int reported)
     {
         foreach (var finding in view.GetProperty("findings").EnumerateArray().Skip(reported))
         {
@@ -57,7 +57,7 @@ internal static class CheckJson
         long Number(string name) => view.GetProperty(name).GetInt64();
         var tally = new CheckTally(
             Number("records"), Number("blobs"), Number("bytes_read"), Number("damaged"), Number("repaired"), Number("orphans"), Number("skipped"));
-        run.Follow(view.GetProperty("phase").GetString() ?? "", view.GetProperty("share") is { ValueKind: JsonValueKind.Number } share ? share.GetDouble() : null, tally);
+        run.ApplyRemoteStatus(view.GetProperty("phase").GetString() ?? "", view.GetProperty("share") is { ValueKind: JsonValueKind.Number } share ? share.GetDouble() : null, tally);
         if (view.GetProperty("state").GetString() is var state and not "running")
         {
             run.End(
@@ -73,12 +73,12 @@ internal static class CheckJson
         var tally = run.Tally();
         return new CheckView(
             run.Name,
-            Word(run.State),
+            FormatState(run.State),
             run.Failure,
             run.StartedAt,
             run.EndedAt,
             run.Phase,
-            run.Share,
+            run.Progress,
             tally.Records,
             tally.Blobs,
             tally.BytesRead,
@@ -91,7 +91,7 @@ internal static class CheckJson
 
     private static string Write<T>(T line) => JsonSerializer.Serialize(line, (JsonTypeInfo<T>)OneLine.GetTypeInfo(typeof(T)));
 
-    private static string Word(CheckState state) => state switch
+    private static string FormatState(CheckState state) => state switch
     {
         CheckState.Running => "running",
         CheckState.Done => "done",
@@ -115,20 +115,20 @@ internal static class CheckJson
     {
         public static FindingView Of(Finding finding) => new(
             "finding",
-            finding.Kind.Word(),
-            finding.IsDamage,
+            finding.Kind.ToCode(),
+            finding.IsCorruption,
             finding.IsRepaired,
-            finding.Place.Bucket,
-            finding.Place.Key,
-            finding.Place.VersionId,
-            finding.Place.UploadId,
-            finding.Place.PartNumber == 0 ? null : finding.Place.PartNumber,
+            finding.Location.Bucket,
+            finding.Location.Key,
+            finding.Location.VersionId,
+            finding.Location.UploadId,
+            finding.Location.PartNumber == 0 ? null : finding.Location.PartNumber,
             finding.Blob?.ToString(),
             finding.Detail);
 
         public Finding ToFinding() => new(
-            Enum.GetValues<FindingKind>().First(kind => kind.Word() == Kind),
-            new Place(Bucket, Key, VersionId, UploadId, PartNumber ?? 0),
+            Enum.GetValues<FindingKind>().First(kind => kind.ToCode() == Kind),
+            new ObjectLocation(Bucket, Key, VersionId, UploadId, PartNumber ?? 0),
             Detail,
             Storage.BlobId.TryParse(Blob, out var blob) ? blob : null,
             Repaired);

@@ -13,11 +13,11 @@ internal enum CheckState
 
 /// <summary>The progress and findings of one check. Safe to read while the check runs.</summary>
 /// <param name="name"><c>scrub</c> or <c>fsck</c>.</param>
-/// <param name="found">An optional callback invoked for each finding.</param>
-internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Finding>? found = null)
+/// <param name="onFinding">An optional callback invoked for each finding.</param>
+internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Finding>? onFinding = null)
 {
     /// <summary>Findings beyond this limit are counted and reported, but not retained.</summary>
-    public const int MaxKept = 1000;
+    public const int MaxRetainedFindings = 1000;
 
     private readonly Lock _lock = new();
     private readonly List<Finding> _findings = [];
@@ -29,7 +29,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     private long _repaired;
     private long _orphans;
     private long _expectedBytes;
-    private double? _share;
+    private double? _progress;
 
     public string Name { get; } = name;
 
@@ -50,17 +50,17 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     public string Phase { get; private set; } = "";
 
     /// <summary>The estimated progress of the phase from 0 to 1, or null if unknown.</summary>
-    public double? Share => State == CheckState.Done ? 1 : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes) : _share;
+    public double? Progress => State == CheckState.Done ? 1 : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes) : _progress;
 
     /// <summary>Begins a phase.</summary>
     /// <param name="phase">The name of the phase.</param>
     /// <param name="expectedBytes">The estimated bytes to read, or 0 if progress is not measured in bytes.</param>
-    public void Begin(string phase, long expectedBytes = 0) => (Phase, _share, _expectedBytes) = (phase, null, expectedBytes);
+    public void Begin(string phase, long expectedBytes = 0) => (Phase, _progress, _expectedBytes) = (phase, null, expectedBytes);
 
     /// <summary>Updates the progress of the current phase.</summary>
     /// <param name="done">Units done.</param>
     /// <param name="expected">The estimated total units, or 0 if unknown.</param>
-    public void Advance(long done, long expected) => _share = expected > 0 ? Math.Min(1, (double)done / expected) : null;
+    public void Advance(long done, long expected) => _progress = expected > 0 ? Math.Min(1, (double)done / expected) : null;
 
     public void CountRecord() => Interlocked.Increment(ref _records);
 
@@ -75,24 +75,24 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     {
         lock (_lock)
         {
-            _damaged += finding.IsDamage ? 1 : 0;
+            _damaged += finding.IsCorruption ? 1 : 0;
             _repaired += finding.IsRepaired ? 1 : 0;
             _orphans += finding is { Kind: FindingKind.BlobOrphan, IsRepaired: false } ? 1 : 0;
-            if (_findings.Count < MaxKept)
+            if (_findings.Count < MaxRetainedFindings)
             {
                 _findings.Add(finding);
             }
         }
 
-        found?.Invoke(finding);
+        onFinding?.Invoke(finding);
     }
 
     /// <summary>Copies the progress of a check running on a remote server.</summary>
-    public void Follow(string phase, double? share, in CheckTally tally)
+    public void ApplyRemoteStatus(string phase, double? progress, in CheckTally tally)
     {
         lock (_lock)
         {
-            (Phase, _share, _expectedBytes) = (phase, share, 0);
+            (Phase, _progress, _expectedBytes) = (phase, progress, 0);
             (_records, _blobs, _bytes, _skipped) = (tally.Records, tally.Blobs, tally.BytesRead, tally.Skipped);
             (_damaged, _repaired, _orphans) = (tally.Damaged, tally.Repaired, tally.Orphans);
         }
@@ -120,7 +120,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
         }
     }
 
-    /// <summary>The first findings, at most <see cref="MaxKept"/>.</summary>
+    /// <summary>The first findings, at most <see cref="MaxRetainedFindings"/>.</summary>
     public ImmutableArray<Finding> Findings()
     {
         lock (_lock)

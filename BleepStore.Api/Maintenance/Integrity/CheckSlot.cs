@@ -2,25 +2,25 @@ namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>Runs at most one check at a time and retains the latest result. Thread-safe.</summary>
 /// <param name="name"><c>scrub</c> or <c>fsck</c>.</param>
-/// <param name="found">Invoked for each finding.</param>
-/// <param name="ended">Invoked when a check ends.</param>
-internal sealed class CheckSlot(string name, Action<Finding> found, Action<CheckRun> ended, TimeProvider time)
+/// <param name="onFinding">Invoked for each finding.</param>
+/// <param name="onCompleted">Invoked when a check ends.</param>
+internal sealed class CheckSlot(string name, Action<Finding> onFinding, Action<CheckRun> onCompleted, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private CancellationTokenSource? _stop;
-    private Task _ended = Task.CompletedTask;
+    private Task _completion = Task.CompletedTask;
 
     /// <summary>The running or last check; null before the first.</summary>
     public CheckRun? Run { get; private set; }
 
     /// <summary>Completes when the running check, if any, has ended; never fails.</summary>
-    public Task Ended
+    public Task Completion
     {
         get
         {
             lock (_lock)
             {
-                return _ended;
+                return _completion;
             }
         }
     }
@@ -35,13 +35,13 @@ internal sealed class CheckSlot(string name, Action<Finding> found, Action<Check
                 return null;
             }
 
-            var run = new CheckRun(name, time.GetUtcNow(), found);
+            var run = new CheckRun(name, time.GetUtcNow(), onFinding);
 #pragma warning disable CA2000 // The source has no timer, and disposing it would race with StopAsync.
             var stop = new CancellationTokenSource();
 #pragma warning restore CA2000
             (_stop, Run) = (stop, run);
             // Checks perform synchronous I/O and can run for hours.
-            _ended = Task.Factory.StartNew(
+            _completion = Task.Factory.StartNew(
                 () => RunAsync(run, check, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
             return run;
         }
@@ -54,7 +54,7 @@ internal sealed class CheckSlot(string name, Action<Finding> found, Action<Check
         Task end;
         lock (_lock)
         {
-            (stop, end) = (_stop, _ended);
+            (stop, end) = (_stop, _completion);
         }
 
         if (stop is not null)
@@ -81,7 +81,7 @@ internal sealed class CheckSlot(string name, Action<Finding> found, Action<Check
             End(run, CheckState.Failed, e.Message);
         }
 
-        ended(run);
+        onCompleted(run);
     }
 
     private void End(CheckRun run, CheckState state, string? failure = null)

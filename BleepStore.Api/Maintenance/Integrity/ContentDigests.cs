@@ -26,7 +26,7 @@ internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
     private static string Md5Of(string eTag, EncryptionRecord? encryption) => encryption is null or { Mode: EncryptionMode.SseS3 } ? eTag : "";
 
     /// <summary>Describes any mismatch, or returns null. Call after reading the whole stream.</summary>
-    public string? Fault(DigestingStream read)
+    public string? FindMismatch(DigestingStream read)
     {
         var md5 = Convert.ToHexStringLower(read.FinishMd5());
         var checksum = read.FinishChecksum();

@@ -13,13 +13,13 @@ internal sealed class CounterCheck(FsckScope scope)
     private const int Attempts = 3;
 
     // A query may see a command a moment before its sequence is published.
-    private static readonly TimeSpan PublishTime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PublishDelay = TimeSpan.FromMilliseconds(100);
 
     public static BucketCounters Add(BucketCounters sum, ListedVersion row)
         => new(sum.Objects + (row is { IsLatest: true, Version.IsDeleteMarker: false } ? 1 : 0), sum.Bytes + row.Version.Size);
 
     /// <summary>Compares the counters with totals from a scan that started at <paramref name="sequence"/>.</summary>
-    public async ValueTask JudgeAsync(BucketRecord bucket, BucketCounters sum, long sequence, CancellationToken cancellationToken)
+    public async ValueTask VerifyAsync(BucketRecord bucket, BucketCounters sum, long sequence, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -29,7 +29,7 @@ internal sealed class CounterCheck(FsckScope scope)
                 return;
             }
 
-            await Task.Delay(PublishTime, scope.Time, cancellationToken);
+            await Task.Delay(PublishDelay, scope.Time, cancellationToken);
             if (scope.Metadata.PublishedSequence == sequence)
             {
                 await ReportAsync(bucket, counters, sum, cancellationToken);
@@ -50,7 +50,7 @@ internal sealed class CounterCheck(FsckScope scope)
     private async ValueTask<BucketCounters> SumAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
         var sum = default(BucketCounters);
-        await foreach (var page in scope.Walk.VersionsAsync(bucket.BucketId, cancellationToken))
+        await foreach (var page in scope.Scanner.VersionsAsync(bucket.BucketId, cancellationToken))
         {
             sum = page.Aggregate(sum, Add);
         }
@@ -75,6 +75,6 @@ internal sealed class CounterCheck(FsckScope scope)
         }
 
         var detail = $"counters show {counters.Objects} objects and {counters.Bytes} bytes, but found {sum.Objects} objects and {sum.Bytes} bytes";
-        scope.Run.Report(new Finding(FindingKind.CountersWrong, new Place(bucket.Name, Key: null), detail, Blob: null, isRepaired));
+        scope.Run.Report(new Finding(FindingKind.CountersWrong, new ObjectLocation(bucket.Name, Key: null), detail, Blob: null, isRepaired));
     }
 }

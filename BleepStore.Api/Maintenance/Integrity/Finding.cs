@@ -3,7 +3,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The kinds of findings. Their codes in <see cref="FindingWords"/> must remain stable.</summary>
+/// <summary>The kinds of findings. Their codes in <see cref="FindingCodes"/> must remain stable.</summary>
 internal enum FindingKind
 {
     /// <summary>A referenced blob does not exist.</summary>
@@ -47,9 +47,9 @@ internal enum FindingKind
 }
 
 /// <summary>The finding codes used in CLI and API output.</summary>
-internal static class FindingWords
+internal static class FindingCodes
 {
-    public static string Word(this FindingKind kind) => kind switch
+    public static string ToCode(this FindingKind kind) => kind switch
     {
         FindingKind.BlobMissing => "blob-missing",
         FindingKind.BlobDamaged => "blob-damaged",
@@ -74,9 +74,9 @@ internal static class FindingWords
 /// <param name="VersionId">The version ID, or null if unknown or if the upload is incomplete.</param>
 /// <param name="UploadId">The upload ID, for parts.</param>
 /// <param name="PartNumber">The part number, or 0 if not a part.</param>
-internal sealed record Place(string? Bucket, string? Key, string? VersionId = null, string? UploadId = null, int PartNumber = 0)
+internal sealed record ObjectLocation(string? Bucket, string? Key, string? VersionId = null, string? UploadId = null, int PartNumber = 0)
 {
-    public static readonly Place Nowhere = new(Bucket: null, Key: null);
+    public static readonly ObjectLocation Unknown = new(Bucket: null, Key: null);
 
     /// <summary>Formats the location on one line, escaping control characters.</summary>
     public override string ToString()
@@ -91,14 +91,14 @@ internal sealed record Place(string? Bucket, string? Key, string? VersionId = nu
 /// <summary>A problem found by a check.</summary>
 /// <param name="Detail">A human-readable description.</param>
 /// <param name="Blob">The affected blob, if any.</param>
-internal sealed record Finding(FindingKind Kind, Place Place, string Detail, BlobId? Blob = null, bool IsRepaired = false)
+internal sealed record Finding(FindingKind Kind, ObjectLocation Location, string Detail, BlobId? Blob = null, bool IsRepaired = false)
 {
     /// <summary>True if user data is lost, corrupt or at risk. False for repaired findings and orphans.</summary>
-    public bool IsDamage => !IsRepaired && Kind != FindingKind.BlobOrphan;
+    public bool IsCorruption => !IsRepaired && Kind != FindingKind.BlobOrphan;
 
     /// <summary>True for object data errors; false for metadata errors.</summary>
-    public bool IsOfBytes => Kind is FindingKind.BlobMissing or FindingKind.BlobDamaged or FindingKind.BlobUnreadable or FindingKind.ContentWrong;
+    public bool IsDataError => Kind is FindingKind.BlobMissing or FindingKind.BlobDamaged or FindingKind.BlobUnreadable or FindingKind.ContentWrong;
 
     public override string ToString()
-        => $"{Kind.Word()}: {Place}{(Blob is { } blob ? $", blob {blob}" : "")}: {Detail}{(IsRepaired ? " (repaired)" : "")}";
+        => $"{Kind.ToCode()}: {Location}{(Blob is { } blob ? $", blob {blob}" : "")}: {Detail}{(IsRepaired ? " (repaired)" : "")}";
 }

@@ -40,15 +40,15 @@ internal sealed class FsckScope(
 
     public CheckRun Run { get; } = run;
 
-    public StoreWalk Walk { get; } = new(metadata, readers);
+    public StoreScanner Scanner { get; } = new(metadata, readers);
 
-    public OwnedPieces Pieces { get; } = new(metadata);
+    public OwnedSegments Segments { get; } = new(metadata);
 
-    public Places Places { get; } = new(new StoreWalk(metadata, readers));
+    public OwnerIndex Owners { get; } = new(new StoreScanner(metadata, readers));
 
     public GarbageIndex Garbage { get; } = new(metadata);
 
-    public SegmentProbe Probe { get; } = new(reader, new Pace(bytesPerSecond: 0, time));
+    public SegmentProbe Probe { get; } = new(reader, new Throttle(bytesPerSecond: 0, time));
 
     /// <summary>Referenced blobs with a missing or incorrect owner row. Later phases skip them.</summary>
     public HashSet<UInt128> Disputed { get; } = [];

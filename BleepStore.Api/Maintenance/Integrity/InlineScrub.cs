@@ -6,13 +6,13 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>Scrubs inline bodies. They have no owner rows, so this scans the object and part records.</summary>
-internal sealed class InlineScrub(IMetadataStore metadata, StoreWalk walk, SegmentProbe probe, bool withChecksums, CheckRun run)
+internal sealed class InlineScrub(IMetadataStore metadata, StoreScanner scanner, SegmentProbe probe, bool withChecksums, CheckRun run)
 {
     public async ValueTask RunAsync(CancellationToken cancellationToken)
     {
-        await foreach (var bucket in walk.BucketsAsync(cancellationToken))
+        await foreach (var bucket in scanner.BucketsAsync(cancellationToken))
         {
-            await foreach (var page in walk.VersionsAsync(bucket.BucketId, cancellationToken))
+            await foreach (var page in scanner.VersionsAsync(bucket.BucketId, cancellationToken))
             {
                 foreach (var row in page)
                 {
@@ -20,10 +20,10 @@ internal sealed class InlineScrub(IMetadataStore metadata, StoreWalk walk, Segme
                 }
             }
 
-            await foreach (var upload in walk.UploadsAsync(bucket.BucketId, cancellationToken))
+            await foreach (var upload in scanner.UploadsAsync(bucket.BucketId, cancellationToken))
             {
                 await ReadPartsAsync(
-                    new Place(bucket.Name, upload.Key),
+                    new ObjectLocation(bucket.Name, upload.Key),
                     upload.UploadId,
                     async () => await metadata.FindUploadAsync(bucket.BucketId, upload.Key, upload.UploadId, cancellationToken) is not null,
                     cancellationToken);
@@ -33,37 +33,37 @@ internal sealed class InlineScrub(IMetadataStore metadata, StoreWalk walk, Segme
 
     private async ValueTask ReadAsync(BucketRecord bucket, ObjectRecord record, CancellationToken cancellationToken)
     {
-        var place = new Place(bucket.Name, record.Key, record.VersionId);
+        var location = new ObjectLocation(bucket.Name, record.Key, record.VersionId);
         async ValueTask<bool> IsCurrentAsync()
             => await metadata.FindVersionAsync(bucket.BucketId, record.Key, record.Order, cancellationToken) is not null;
         if (record.UploadId is { } uploadId)
         {
-            await ReadPartsAsync(place, uploadId, IsCurrentAsync, cancellationToken);
+            await ReadPartsAsync(location, uploadId, IsCurrentAsync, cancellationToken);
             return;
         }
 
-        await ReadAsync(new Suspect(place, IsCurrentAsync), record.Segments, record.Encryption, ContentDigests.Of(record), cancellationToken);
+        await ReadAsync(new CheckSubject(location, IsCurrentAsync), record.Segments, record.Encryption, ContentDigests.Of(record), cancellationToken);
     }
 
-    private async ValueTask ReadPartsAsync(Place place, string uploadId, Func<ValueTask<bool>> isCurrentAsync, CancellationToken cancellationToken)
+    private async ValueTask ReadPartsAsync(ObjectLocation location, string uploadId, Func<ValueTask<bool>> isCurrentAsync, CancellationToken cancellationToken)
     {
-        await foreach (var page in walk.PartsAsync(uploadId, cancellationToken))
+        await foreach (var page in scanner.PartsAsync(uploadId, cancellationToken))
         {
             foreach (var part in page)
             {
                 // A part can be replaced while its upload is still in progress.
-                var suspect = new Suspect(
-                    place with { UploadId = uploadId, PartNumber = part.PartNumber },
+                var suspect = new CheckSubject(
+                    location with { UploadId = uploadId, PartNumber = part.PartNumber },
                     async () => await isCurrentAsync()
-                        && await metadata.ListPartsAsync(uploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var again]
-                        && again.PartNumber == part.PartNumber && again.Segments.SequenceEqual(part.Segments));
+                        && await metadata.ListPartsAsync(uploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var current]
+                        && current.PartNumber == part.PartNumber && current.Segments.SequenceEqual(part.Segments));
                 await ReadAsync(suspect, part.Segments, part.Encryption, ContentDigests.Of(part), cancellationToken);
             }
         }
     }
 
     private async ValueTask ReadAsync(
-        Suspect suspect, ImmutableArray<Segment> segments, EncryptionRecord? encryption, ContentDigests? digests, CancellationToken cancellationToken)
+        CheckSubject suspect, ImmutableArray<Segment> segments, EncryptionRecord? encryption, ContentDigests? digests, CancellationToken cancellationToken)
     {
         foreach (var segment in segments.Where(segment => segment.Kind == SegmentKind.Inline))
         {

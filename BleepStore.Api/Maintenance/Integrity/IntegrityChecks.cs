@@ -17,7 +17,7 @@ internal sealed partial class IntegrityChecks
     private readonly ReaderRegistry _readers;
     private readonly NodeBoot _boot;
     private readonly TimeProvider _time;
-    private readonly DamageCounts _damage;
+    private readonly CorruptionCounters _damage;
     private readonly ILogger<IntegrityChecks> _logger;
 
     public IntegrityChecks(
@@ -26,14 +26,14 @@ internal sealed partial class IntegrityChecks
         ObjectReader reader,
         ReaderRegistry readers,
         NodeBoot boot,
-        DamageCounts damage,
+        CorruptionCounters damage,
         TimeProvider time,
         ILogger<IntegrityChecks> logger)
     {
         (_metadata, _storage, _reader, _readers, _boot) = (metadata, storage, reader, readers, boot);
         (_damage, _time, _logger) = (damage, time, logger);
-        Scrub = new CheckSlot("scrub", finding => Note(finding, DamageSource.Scrub), NoteEnd, time);
-        Fsck = new CheckSlot("fsck", finding => Note(finding, DamageSource.Fsck), NoteEnd, time);
+        Scrub = new CheckSlot("scrub", finding => OnFinding(finding, CorruptionSource.Scrub), OnCompleted, time);
+        Fsck = new CheckSlot("fsck", finding => OnFinding(finding, CorruptionSource.Fsck), OnCompleted, time);
     }
 
     public CheckSlot Scrub { get; }
@@ -68,24 +68,24 @@ internal sealed partial class IntegrityChecks
         await Fsck.StopAsync();
     }
 
-    private void Note(Finding finding, DamageSource source)
+    private void OnFinding(Finding finding, CorruptionSource source)
     {
-        if (finding.IsOfBytes)
+        if (finding.IsDataError)
         {
             _damage.Add(source);
         }
 
-        if (finding.IsDamage)
+        if (finding.IsCorruption)
         {
-            Log.Damage(_logger, source, finding);
+            Log.CorruptionFound(_logger, source, finding);
         }
         else
         {
-            Log.Litter(_logger, source, finding);
+            Log.MinorFinding(_logger, source, finding);
         }
     }
 
-    private void NoteEnd(CheckRun run)
+    private void OnCompleted(CheckRun run)
     {
         var tally = run.Tally();
         if (run.State == CheckState.Failed)
@@ -101,10 +101,10 @@ internal sealed partial class IntegrityChecks
     private static partial class Log
     {
         [LoggerMessage(1231, LogLevel.Error, "{Source} found {Finding}")]
-        public static partial void Damage(ILogger logger, DamageSource source, Finding finding);
+        public static partial void CorruptionFound(ILogger logger, CorruptionSource source, Finding finding);
 
         [LoggerMessage(1232, LogLevel.Information, "{Source} found {Finding}")]
-        public static partial void Litter(ILogger logger, DamageSource source, Finding finding);
+        public static partial void MinorFinding(ILogger logger, CorruptionSource source, Finding finding);
 
         [LoggerMessage(1233, LogLevel.Information, "{Check} {State}: {Records} objects and parts, {Bytes} bytes read, {Damaged} damaged")]
         public static partial void Ended(ILogger logger, string check, CheckState state, long records, long bytes, long damaged);

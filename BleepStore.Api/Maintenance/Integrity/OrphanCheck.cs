@@ -16,7 +16,7 @@ internal sealed class OrphanCheck(FsckScope scope)
             if (await IsOrphanAsync(blob, cancellationToken))
             {
                 var detail = $"the metadata does not reference these {blob.Length} bytes; kept (see 'bleepstore orphans list')";
-                scope.Run.Report(new Finding(FindingKind.BlobOrphan, Place.Nowhere, detail, blob.Id));
+                scope.Run.Report(new Finding(FindingKind.BlobOrphan, ObjectLocation.Unknown, detail, blob.Id));
             }
 
             scope.Run.Advance(++seen, expected);
@@ -27,6 +27,6 @@ internal sealed class OrphanCheck(FsckScope scope)
         => !scope.IsInFlight(blob.Id)
             && !scope.Disputed.Contains(blob.Id.Value)
             && await scope.Metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken) is null
-            && !await scope.Garbage.HoldsAsync(blob.Id.Value, uploadId: null, cancellationToken)
+            && !await scope.Garbage.ContainsAsync(blob.Id.Value, uploadId: null, cancellationToken)
             && await OrphanScanner.ExistsAsync(scope.Storage, blob, cancellationToken);
 }

@@ -34,27 +34,27 @@ internal sealed class OwnerCheck(FsckScope scope)
 
     private async ValueTask CheckAsync(BlobOwner owner, CancellationToken cancellationToken)
     {
-        if (await FaultAsync(owner, cancellationToken) is not { } fault)
+        if (await FindErrorAsync(owner, cancellationToken) is not { } fault)
         {
             return;
         }
 
         // Recheck, because the row may have been collected or reassigned concurrently.
-        var again = await scope.Metadata.FindBlobOwnerAsync(owner.BlobId, cancellationToken);
-        if (again is null || (again != owner && await FaultAsync(again, cancellationToken) is null))
+        var current = await scope.Metadata.FindBlobOwnerAsync(owner.BlobId, cancellationToken);
+        if (current is null || (current != owner && await FindErrorAsync(current, cancellationToken) is null))
         {
             return;
         }
 
-        var place = await scope.Places.OfAsync(again, piece: null, cancellationToken);
-        scope.Run.Report(new Finding(fault.Kind, place, fault.Detail, new BlobId(owner.BlobId)));
+        var location = await scope.Owners.LocateAsync(current, segment: null, cancellationToken);
+        scope.Run.Report(new Finding(fault.Kind, location, fault.Detail, new BlobId(owner.BlobId)));
     }
 
-    private async ValueTask<SegmentFault?> FaultAsync(BlobOwner owner, CancellationToken cancellationToken)
+    private async ValueTask<SegmentFault?> FindErrorAsync(BlobOwner owner, CancellationToken cancellationToken)
     {
-        if (await scope.Pieces.FindAsync(owner, cancellationToken) is null)
+        if (await scope.Segments.FindAsync(owner, cancellationToken) is null)
         {
-            return await scope.Garbage.HoldsAsync(owner.BlobId, owner.UploadId, cancellationToken)
+            return await scope.Garbage.ContainsAsync(owner.BlobId, owner.UploadId, cancellationToken)
                 ? null
                 : new SegmentFault(FindingKind.OwnerStray, "the owning record is missing or does not reference this blob");
         }
@@ -63,12 +63,12 @@ internal sealed class OwnerCheck(FsckScope scope)
         {
             // An upload started after the first phase has blobs only from the current boot.
             return scope.ReachableUploads.Contains(uploadId) || scope.IsInFlight(new BlobId(owner.BlobId))
-                || await scope.Garbage.HoldsAsync(owner.BlobId, uploadId, cancellationToken)
+                || await scope.Garbage.ContainsAsync(owner.BlobId, uploadId, cancellationToken)
                     ? null
                     : new SegmentFault(FindingKind.PartStray, "the part's upload is not in progress, completed or pending garbage collection");
         }
 
-        return await scope.Places.FindBucketAsync(owner.BucketId, cancellationToken) is null
+        return await scope.Owners.FindBucketAsync(owner.BucketId, cancellationToken) is null
             ? new SegmentFault(FindingKind.BucketMissing, "the object's bucket does not exist")
             : null;
     }

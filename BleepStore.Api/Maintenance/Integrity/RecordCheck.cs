@@ -6,7 +6,7 @@ namespace BleepStore.Api.Maintenance.Integrity;
 /// <summary>The first fsck phase: verifies every object and active upload, their owner rows and data, and the bucket counters.</summary>
 internal sealed class RecordCheck(FsckScope scope)
 {
-    private readonly PieceCheck _pieces = new(scope);
+    private readonly SegmentCheck _segments = new(scope);
     private readonly CounterCheck _counters = new(scope);
     private long _objects;
 
@@ -14,7 +14,7 @@ internal sealed class RecordCheck(FsckScope scope)
     {
         scope.Run.Begin("objects");
         var expected = (await scope.Metadata.CountAllAsync(cancellationToken)).Objects;
-        await foreach (var bucket in scope.Walk.BucketsAsync(cancellationToken))
+        await foreach (var bucket in scope.Scanner.BucketsAsync(cancellationToken))
         {
             await CheckBucketAsync(bucket, expected, cancellationToken);
         }
@@ -22,7 +22,7 @@ internal sealed class RecordCheck(FsckScope scope)
         // Uploads in deleted buckets are pending garbage collection.
         foreach (var bucketId in await scope.Garbage.BucketsAsync(cancellationToken))
         {
-            await foreach (var upload in scope.Walk.UploadsAsync(bucketId, cancellationToken))
+            await foreach (var upload in scope.Scanner.UploadsAsync(bucketId, cancellationToken))
             {
                 scope.ReachableUploads.Add(upload.UploadId);
             }
@@ -32,7 +32,7 @@ internal sealed class RecordCheck(FsckScope scope)
     private async ValueTask CheckBucketAsync(BucketRecord bucket, long expected, CancellationToken cancellationToken)
     {
         // Scan uploads before objects so that an upload completed concurrently appears in at least one scan.
-        await foreach (var upload in scope.Walk.UploadsAsync(bucket.BucketId, cancellationToken))
+        await foreach (var upload in scope.Scanner.UploadsAsync(bucket.BucketId, cancellationToken))
         {
             scope.ReachableUploads.Add(upload.UploadId);
             await CheckUploadAsync(bucket, upload, cancellationToken);
@@ -41,7 +41,7 @@ internal sealed class RecordCheck(FsckScope scope)
         var sequence = scope.Metadata.PublishedSequence;
         var sum = default(BucketCounters);
         var order = new VersionOrderCheck(scope, bucket);
-        await foreach (var page in scope.Walk.VersionsAsync(bucket.BucketId, cancellationToken))
+        await foreach (var page in scope.Scanner.VersionsAsync(bucket.BucketId, cancellationToken))
         {
             foreach (var row in page)
             {
@@ -52,135 +52,135 @@ internal sealed class RecordCheck(FsckScope scope)
             }
         }
 
-        await _counters.JudgeAsync(bucket, sum, sequence, cancellationToken);
+        await _counters.VerifyAsync(bucket, sum, sequence, cancellationToken);
     }
 
     private async ValueTask CheckObjectAsync(BucketRecord bucket, ObjectRecord record, CancellationToken cancellationToken)
     {
         scope.Run.CountRecord();
-        var suspect = new Suspect(
-            new Place(bucket.Name, record.Key, record.VersionId),
+        var subject = new CheckSubject(
+            new ObjectLocation(bucket.Name, record.Key, record.VersionId),
             async () => await scope.Metadata.FindVersionAsync(bucket.BucketId, record.Key, record.Order, cancellationToken) is not null);
         if (record.UploadId is { } uploadId)
         {
             scope.ReachableUploads.Add(uploadId);
-            await CheckPartsAsync(suspect, record, uploadId, cancellationToken);
+            await CheckPartsAsync(subject, record, uploadId, cancellationToken);
             return;
         }
 
-        await _pieces.CheckLengthAsync(suspect, record.Segments, record.Size);
+        await _segments.CheckLengthAsync(subject, record.Segments, record.Size);
         foreach (var segment in record.Segments)
         {
             var owner = new BlobOwner(segment.BlobId, bucket.BucketId, record.Key, record.Order, UploadId: null, PartNumber: 0);
-            await _pieces.CheckAsync(suspect, segment, record.Encryption, owner, cancellationToken);
+            await _segments.CheckAsync(subject, segment, record.Encryption, owner, cancellationToken);
         }
     }
 
     /// <summary>Compares a completed upload's manifest with its object and part records. Both lists are sorted by part number.</summary>
-    private async ValueTask CheckPartsAsync(Suspect suspect, ObjectRecord record, string uploadId, CancellationToken cancellationToken)
+    private async ValueTask CheckPartsAsync(CheckSubject subject, ObjectRecord record, string uploadId, CancellationToken cancellationToken)
     {
-        var listed = await ReadManifestAsync(suspect, record, uploadId, cancellationToken);
+        var listed = await ReadManifestAsync(subject, record, uploadId, cancellationToken);
         var found = ImmutableArray.CreateBuilder<PartRecord>(listed.Count);
         var next = 0;
-        await foreach (var page in scope.Walk.PartsAsync(uploadId, cancellationToken))
+        await foreach (var page in scope.Scanner.PartsAsync(uploadId, cancellationToken))
         {
             foreach (var part in page)
             {
                 for (; next < listed.Count && listed[next].PartNumber < part.PartNumber; next++)
                 {
-                    await ReportMissingAsync(suspect, uploadId, listed[next]);
+                    await ReportMissingAsync(subject, uploadId, listed[next]);
                 }
 
-                var place = suspect.Place with { UploadId = uploadId, PartNumber = part.PartNumber };
+                var location = subject.Location with { UploadId = uploadId, PartNumber = part.PartNumber };
                 if (next < listed.Count && listed[next].PartNumber == part.PartNumber)
                 {
                     found.Add(part);
-                    await _pieces.CheckPartAsync(suspect with { Place = place }, part, listed[next++].Size, cancellationToken);
+                    await _segments.CheckPartAsync(subject with { Location = location }, part, listed[next++].Size, cancellationToken);
                 }
                 else
                 {
-                    await CheckUnlistedAsync(place, part, cancellationToken);
+                    await CheckUnlistedAsync(location, part, cancellationToken);
                 }
             }
         }
 
         for (; next < listed.Count; next++)
         {
-            await ReportMissingAsync(suspect, uploadId, listed[next]);
+            await ReportMissingAsync(subject, uploadId, listed[next]);
         }
 
         if (found.Count == listed.Count && listed.Count == record.PartCount && found.All(part => part.ETag.Length == 32)
-            && Operations.Uploads.PartList.ETagOf(found.ToImmutable()) is var eTag && eTag != record.ETag)
+            && Operations.Uploads.PartList.ComputeETag(found.ToImmutable()) is var eTag && eTag != record.ETag)
         {
-            await suspect.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"the ETag computed from the parts is {eTag}, but the record has {record.ETag}");
+            await subject.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"the ETag computed from the parts is {eTag}, but the record has {record.ETag}");
         }
     }
 
     private async ValueTask<List<ManifestPart>> ReadManifestAsync(
-        Suspect suspect, ObjectRecord record, string uploadId, CancellationToken cancellationToken)
+        CheckSubject subject, ObjectRecord record, string uploadId, CancellationToken cancellationToken)
     {
         var listed = new List<ManifestPart>(record.PartCount);
-        var (size, isUnbroken) = (0L, true);
+        var (size, isContiguous) = (0L, true);
         for (var index = 0; await scope.Metadata.FindManifestChunkAsync(uploadId, chunk: index, cancellationToken) is { } chunk; index++)
         {
-            isUnbroken &= chunk.Offset == size;
+            isContiguous &= chunk.Offset == size;
             listed.AddRange(chunk.Parts);
             size += chunk.Parts.Sum(part => part.Size);
         }
 
-        if (listed.Count != record.PartCount || size != record.Size || !isUnbroken)
+        if (listed.Count != record.PartCount || size != record.Size || !isContiguous)
         {
-            await suspect.ReportAsync(
+            await subject.ReportAsync(
                 scope.Run,
                 FindingKind.RecordInconsistent,
-                $"the manifest lists {listed.Count} parts totaling {size} bytes{(isUnbroken ? "" : " with gaps")}, but the record has {record.PartCount} parts and {record.Size} bytes");
+                $"the manifest lists {listed.Count} parts totaling {size} bytes{(isContiguous ? "" : " with gaps")}, but the record has {record.PartCount} parts and {record.Size} bytes");
         }
 
         return listed;
     }
 
-    private ValueTask ReportMissingAsync(Suspect suspect, string uploadId, ManifestPart part)
-        => (suspect with { Place = suspect.Place with { UploadId = uploadId, PartNumber = part.PartNumber } })
+    private ValueTask ReportMissingAsync(CheckSubject subject, string uploadId, ManifestPart part)
+        => (subject with { Location = subject.Location with { UploadId = uploadId, PartNumber = part.PartNumber } })
             .ReportAsync(scope.Run, FindingKind.PartMissing, $"the part record is missing ({part.Size} bytes)");
 
     /// <summary>A part omitted from CompleteMultipartUpload must be pending garbage collection; otherwise it has leaked.</summary>
-    private async ValueTask CheckUnlistedAsync(Place place, PartRecord part, CancellationToken cancellationToken)
+    private async ValueTask CheckUnlistedAsync(ObjectLocation location, PartRecord part, CancellationToken cancellationToken)
     {
-        if (!await scope.Garbage.HoldsAsync(UInt128.Zero, part.UploadId, cancellationToken))
+        if (!await scope.Garbage.ContainsAsync(UInt128.Zero, part.UploadId, cancellationToken))
         {
             // Recheck, because garbage collection deletes the part before its garbage row.
-            var suspect = new Suspect(place, async ()
-                => await scope.Metadata.ListPartsAsync(part.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var again]
-                    && again.PartNumber == part.PartNumber);
-            await suspect.ReportAsync(scope.Run, FindingKind.PartStray, "the part is neither in the object's manifest nor pending garbage collection");
+            var subject = new CheckSubject(location, async ()
+                => await scope.Metadata.ListPartsAsync(part.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var current]
+                    && current.PartNumber == part.PartNumber);
+            await subject.ReportAsync(scope.Run, FindingKind.PartStray, "the part is neither in the object's manifest nor pending garbage collection");
         }
     }
 
     private async ValueTask CheckUploadAsync(BucketRecord bucket, UploadRecord upload, CancellationToken cancellationToken)
     {
-        await foreach (var page in scope.Walk.PartsAsync(upload.UploadId, cancellationToken))
+        await foreach (var page in scope.Scanner.PartsAsync(upload.UploadId, cancellationToken))
         {
             foreach (var part in page)
             {
-                var suspect = new Suspect(
-                    new Place(bucket.Name, upload.Key, VersionId: null, upload.UploadId, part.PartNumber),
+                var subject = new CheckSubject(
+                    new ObjectLocation(bucket.Name, upload.Key, VersionId: null, upload.UploadId, part.PartNumber),
                     async () => await scope.Metadata.FindUploadAsync(bucket.BucketId, upload.Key, upload.UploadId, cancellationToken) is not null
-                        && await scope.Metadata.ListPartsAsync(upload.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var again]
-                        && again.PartNumber == part.PartNumber && again.Segments.SequenceEqual(part.Segments));
-                await _pieces.CheckPartAsync(suspect, part, part.Size, cancellationToken);
+                        && await scope.Metadata.ListPartsAsync(upload.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var current]
+                        && current.PartNumber == part.PartNumber && current.Segments.SequenceEqual(part.Segments));
+                await _segments.CheckPartAsync(subject, part, part.Size, cancellationToken);
             }
         }
     }
 }
 
 /// <summary>A record being checked. Findings are suppressed if the record was deleted or replaced concurrently.</summary>
-internal sealed record Suspect(Place Place, Func<ValueTask<bool>> IsCurrentAsync)
+internal sealed record CheckSubject(ObjectLocation Location, Func<ValueTask<bool>> IsCurrentAsync)
 {
     public async ValueTask ReportAsync(CheckRun run, FindingKind kind, string detail, Storage.BlobId? blob = null)
     {
         if (await IsCurrentAsync())
         {
-            run.Report(new Finding(kind, Place, detail, blob));
+            run.Report(new Finding(kind, Location, detail, blob));
         }
     }
 }

@@ -6,9 +6,9 @@ namespace BleepStore.Api.Maintenance.Integrity;
 /// Starts a scrub every <c>scrub.interval</c>. The last run time is not persisted, so the first scrub starts within an hour of startup. Otherwise a
 /// frequently restarted server would never be scrubbed.
 /// </summary>
-internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options, ServerPresence presence, TimeProvider time) : BackgroundService
+internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options, Heartbeat heartbeat, TimeProvider time) : BackgroundService
 {
-    private static readonly TimeSpan FirstAfter = TimeSpan.FromHours(1);
+    private static readonly TimeSpan InitialDelay = TimeSpan.FromHours(1);
 
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
@@ -24,11 +24,11 @@ internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options
             return;
         }
 
-        var wait = options.Interval < FirstAfter ? options.Interval : FirstAfter;
+        var wait = options.Interval < InitialDelay ? options.Interval : InitialDelay;
         while (!stoppingToken.IsCancellationRequested)
         {
             await time.DelayAsync(wait, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!stoppingToken.IsCancellationRequested && presence.IsLeader)
+            if (!stoppingToken.IsCancellationRequested && heartbeat.IsLeader)
             {
                 _ = checks.TryStartScrub(options.Rate, withChecksums: false, fromStart: false);
             }

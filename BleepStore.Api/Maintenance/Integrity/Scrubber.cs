@@ -19,13 +19,13 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
     private const int OwnersPerPage = 500;
 
     /// <summary>Runs the scrub to completion.</summary>
-    /// <param name="reached">Invoked after each blob with a position from which a later scrub can resume.</param>
-    public async ValueTask RunAsync(ScrubSettings settings, CheckRun run, Action<UInt128> reached, CancellationToken cancellationToken)
+    /// <param name="onCheckpoint">Invoked after each blob with a position from which a later scrub can resume.</param>
+    public async ValueTask RunAsync(ScrubSettings settings, CheckRun run, Action<UInt128> onCheckpoint, CancellationToken cancellationToken)
     {
-        var pieces = new OwnedPieces(metadata);
+        var segments = new OwnedSegments(metadata);
         var garbage = new GarbageIndex(metadata);
-        var places = new Places(new StoreWalk(metadata, readers));
-        var probe = new SegmentProbe(reader, new Pace(settings.BytesPerSecond, time));
+        var owners = new OwnerIndex(new StoreScanner(metadata, readers));
+        var probe = new SegmentProbe(reader, new Throttle(settings.BytesPerSecond, time));
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
         run.Begin("bytes", settings.After is null ? expected : 0);
         for (var after = settings.After; ;)
@@ -35,24 +35,24 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 using var holder = readers.Enter(metadata.PublishedSequence);
-                if (await pieces.FindAsync(owner, cancellationToken) is { } piece)
+                if (await segments.FindAsync(owner, cancellationToken) is { } owned)
                 {
-                    holder.KeepOnly(HeldContent.Of([piece.Segment]));
+                    holder.KeepOnly(HeldContent.Of([owned.Segment]));
                     run.CountRecord();
                     run.CountBlob();
-                    var digests = settings.WithChecksums ? piece.Digests : null;
+                    var digests = settings.WithChecksums ? owned.Digests : null;
                     // Recheck, so that data deleted or replaced concurrently is not reported. Check garbage first, because collection deletes part
                     // rows before the garbage row.
-                    if (await probe.ProbeWholeAsync(piece.Segment, piece.Encryption, digests, run, cancellationToken) is { } fault
-                        && (owner.UploadId is null || !await garbage.HoldsAsync(owner, cancellationToken))
-                        && await pieces.FindAsync(owner, cancellationToken) is not null)
+                    if (await probe.ProbeWholeAsync(owned.Segment, owned.Encryption, digests, run, cancellationToken) is { } fault
+                        && (owner.UploadId is null || !await garbage.ContainsAsync(owner, cancellationToken))
+                        && await segments.FindAsync(owner, cancellationToken) is not null)
                     {
-                        var place = await places.OfAsync(owner, piece, cancellationToken);
-                        run.Report(new Finding(fault.Kind, place, fault.Detail, new BlobId(owner.BlobId)));
+                        var location = await owners.LocateAsync(owner, owned, cancellationToken);
+                        run.Report(new Finding(fault.Kind, location, fault.Detail, new BlobId(owner.BlobId)));
                     }
                 }
 
-                reached(owner.BlobId);
+                onCheckpoint(owner.BlobId);
             }
 
             if (page.Length < OwnersPerPage)
@@ -63,6 +63,6 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
             after = page[^1].BlobId;
         }
 
-        await new InlineScrub(metadata, new StoreWalk(metadata, readers), probe, settings.WithChecksums, run).RunAsync(cancellationToken);
+        await new InlineScrub(metadata, new StoreScanner(metadata, readers), probe, settings.WithChecksums, run).RunAsync(cancellationToken);
     }
 }

@@ -13,7 +13,7 @@ internal readonly record struct SegmentFault(FindingKind Kind, string Detail);
 /// Reads segments through the normal verified read path and returns errors instead of throwing. Encrypted data is authenticated if the store has the
 /// key. For SSE-C data, only the storage checksums are verified.
 /// </summary>
-internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
+internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
 {
     private const int BufferBytes = 256 * 1024;
 
@@ -43,11 +43,11 @@ internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
 
         try
         {
-            var key = await reader.FindOwnKeyAsync(encryption, cancellationToken);
+            var key = await reader.FindServerManagedKeyAsync(encryption, cancellationToken);
             if (encryption is not null && key is null)
             {
                 // Map the range to the ciphertext: all of it, the first byte or the last byte.
-                var end = SealedLayout.StoredLength(segment.Length);
+                var end = EncryptedLayout.StoredLength(segment.Length);
                 var (from, to) = length == segment.Length ? (0, end) : offset == 0 ? (0, 1) : (end - 1, end);
                 await using var stored = await reader.OpenStoredAsync(segment, from, to - from, cancellationToken);
                 return await ReadToEndAsync(stored, to - from, run, cancellationToken);
@@ -61,7 +61,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
 
             await using var digesting = new DigestingStream(plain, digests.Algorithm);
             return await ReadToEndAsync(digesting, length, run, cancellationToken)
-                ?? (digests.Fault(digesting) is { } fault ? new SegmentFault(FindingKind.ContentWrong, fault) : null);
+                ?? (digests.FindMismatch(digesting) is { } fault ? new SegmentFault(FindingKind.ContentWrong, fault) : null);
         }
         catch (BlobCorruptException e)
         {
@@ -86,7 +86,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Pace pace)
             for (int count; (count = await content.ReadAsync(buffer, cancellationToken)) > 0; total += count)
             {
                 run.CountBytes(count);
-                await pace.SpendAsync(count, cancellationToken);
+                await throttle.WaitAsync(count, cancellationToken);
             }
 
             return total == length ? null : new SegmentFault(FindingKind.BlobDamaged, $"read {total} of {length} bytes");

@@ -6,13 +6,13 @@ namespace BleepStore.Api.Maintenance.Integrity;
 /// <summary>Verifies that each key's versions are ordered newest first, and that the newest is the current object unless it is a delete marker.</summary>
 internal sealed class VersionOrderCheck(FsckScope scope, BucketRecord bucket)
 {
-    private ObjectRecord? _before;
+    private ObjectRecord? _previous;
 
     /// <summary>Call for each row in listing order.</summary>
     public async ValueTask CheckAsync(ListedVersion row, CancellationToken cancellationToken)
     {
         var version = row.Version;
-        if (!row.IsLatest && _before is { } newer && newer.Key == version.Key && newer.Order <= version.Order)
+        if (!row.IsLatest && _previous is { } newer && newer.Key == version.Key && newer.Order <= version.Order)
         {
             await ReportAsync(version, $"this version is newer than version {newer.VersionId} but is listed after it", cancellationToken);
         }
@@ -23,14 +23,14 @@ internal sealed class VersionOrderCheck(FsckScope scope, BucketRecord bucket)
             await ReportAsync(version, "this is the newest version, but it cannot be read without its version ID", cancellationToken);
         }
 
-        _before = version;
+        _previous = version;
     }
 
     private ValueTask ReportAsync(ObjectRecord version, string detail, CancellationToken cancellationToken)
     {
         // Recheck, because the latest version may have changed since the page was read.
-        var suspect = new Suspect(
-            new Place(bucket.Name, version.Key, version.VersionId),
+        var suspect = new CheckSubject(
+            new ObjectLocation(bucket.Name, version.Key, version.VersionId),
             async () => await scope.Metadata.FindObjectAsync(bucket.BucketId, version.Key, cancellationToken) is var current
                 && (current is null
                     ? await scope.Metadata.FindLatestVersionAsync(bucket.BucketId, version.Key, cancellationToken) is { IsDeleteMarker: false } latest

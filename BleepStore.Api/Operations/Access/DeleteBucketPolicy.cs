@@ -15,9 +15,9 @@ internal sealed class DeleteBucketPolicy(BucketConfigurations configurations) : 
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,
         Errors = [S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:DeleteBucketPolicy", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:DeleteBucketPolicy", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => BucketPolicyAccess.Refusal(request) is { } refusal ? refusal : await configurations.DeleteAsync(request, BucketAccess.PolicyName, cancellationToken);
+        => BucketPolicyAccess.CheckOwner(request) is { } rejection ? rejection : await configurations.DeleteAsync(request, BucketAccess.PolicyName, cancellationToken);
 }

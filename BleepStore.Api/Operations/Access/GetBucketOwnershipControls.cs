@@ -14,11 +14,11 @@ internal sealed class GetBucketOwnershipControls : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("OwnershipControls"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.OwnershipControlsNotFoundError],
-        Demands = request => [Demand.OnBucket("s3:GetBucketOwnershipControls", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketOwnershipControls", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(OwnershipControls.Document.Find(request.Bucket) is { } found
-            ? OwnershipControls.Document.Answer(found)
+            ? OwnershipControls.Document.CreateResponse(found)
             : S3Errors.OwnershipControlsNotFoundError.With("BucketName", request.Bucket.Name));
 }

@@ -16,14 +16,14 @@ internal sealed class GetBucketPolicy(PrincipalBinding binding) : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Json,
         Errors = [S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchBucketPolicy],
-        Demands = request => [Demand.OnBucket("s3:GetBucketPolicy", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketPolicy", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        if (BucketPolicyAccess.Refusal(request) is { } refusal)
+        if (BucketPolicyAccess.CheckOwner(request) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         if (!request.Bucket.Configurations.TryGetValue(BucketAccess.PolicyName, out var policy))
@@ -31,7 +31,7 @@ internal sealed class GetBucketPolicy(PrincipalBinding binding) : IS3Operation
             return S3Errors.NoSuchBucketPolicy.With("BucketName", request.Bucket.Name);
         }
 
-        var bytes = Encoding.UTF8.GetBytes(await binding.ShowAsync(policy, cancellationToken));
-        return S3Response.OfContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None).With("Content-Type", "application/json");
+        var bytes = Encoding.UTF8.GetBytes(await binding.UnbindAsync(policy, cancellationToken));
+        return S3Response.FromContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None).With("Content-Type", "application/json");
     }
 }

@@ -16,13 +16,13 @@ internal sealed class GetBucketPolicyStatus : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("PolicyStatus"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetBucketPolicyStatus", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketPolicyStatus", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         var isPublic = IsPublic(request.Bucket);
-        return ValueTask.FromResult(S3Response.OfXml(writer =>
+        return ValueTask.FromResult(S3Response.FromXml(writer =>
         {
             writer.StartS3("PolicyStatus");
             writer.Element("IsPublic", isPublic);
@@ -32,7 +32,7 @@ internal sealed class GetBucketPolicyStatus : IS3Operation
 
     private static bool IsPublic(BucketRecord bucket)
     {
-        var access = BucketAccess.Of(bucket);
+        var access = BucketAccess.ForBucket(bucket);
         return (access.Policy is { } policy && PublicPolicy.IsPublic(policy))
             || (AclRules.IsPublic(bucket.Acl) && !access.AreAclsDisabled && !access.Block.IgnorePublicAcls);
     }

@@ -14,11 +14,11 @@ internal sealed class GetPublicAccessBlock : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("PublicAccessBlockConfiguration"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchPublicAccessBlockConfiguration],
-        Demands = request => [Demand.OnBucket("s3:GetBucketPublicAccessBlock", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketPublicAccessBlock", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(PublicAccessBlock.Document.Find(request.Bucket) is { } found
-            ? PublicAccessBlock.Document.Answer(found)
+            ? PublicAccessBlock.Document.CreateResponse(found)
             : S3Errors.NoSuchPublicAccessBlockConfiguration.With("BucketName", request.Bucket.Name));
 }

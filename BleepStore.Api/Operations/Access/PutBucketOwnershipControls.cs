@@ -16,12 +16,12 @@ internal sealed class PutBucketOwnershipControls(BucketConfigurations configurat
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("OwnershipControls"),
         Errors = [S3Errors.InvalidBucketAclWithObjectOwnership, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketOwnershipControls", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketOwnershipControls", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: false, cancellationToken);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken);
         var controls = OwnershipControls.Document.Parse(body);
         return controls.Ownership == ObjectOwnership.BucketOwnerEnforced && AclRules.GrantsToOthers(request.Bucket.Acl)
             ? S3Errors.InvalidBucketAclWithObjectOwnership.With("BucketName", request.Bucket.Name)

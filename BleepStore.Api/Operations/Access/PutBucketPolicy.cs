@@ -25,60 +25,60 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
         RequestBody = S3Body.Json,
         SuccessStatus = 204,
         Errors = [S3Errors.MalformedPolicy, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketPolicy", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketPolicy", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        if (BucketPolicyAccess.Refusal(request) is { } refusal)
+        if (BucketPolicyAccess.CheckOwner(request) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxXmlBytes));
         var bytes = await body.ReadAllAsync(cancellationToken);
         PolicyDocument policy;
-        string kept;
+        string storedPolicy;
         try
         {
             var text = StrictUtf8.GetString(bytes);
             BucketPolicyRules.CheckSize(text);
             policy = PolicyDocument.Parse(text, PolicyKind.Bucket, request.Bucket.Name);
-            kept = await binding.BindAsync(text, policy, cancellationToken);
+            storedPolicy = await binding.BindAsync(text, policy, cancellationToken);
         }
         catch (PolicyException e)
         {
-            var error = S3Errors.MalformedPolicy.Because(e.Message);
+            var error = S3Errors.MalformedPolicy.WithMessage(e.Message);
             return e.Detail is null ? error : error.With("Detail", e.Detail);
         }
         catch (DecoderFallbackException)
         {
-            return S3Errors.MalformedPolicy.Because("This policy contains invalid Json");
+            return S3Errors.MalformedPolicy.WithMessage("This policy contains invalid Json");
         }
 
-        if (BucketAccess.Of(request.Bucket).Block.BlockPublicPolicy && PublicPolicy.IsPublic(policy))
+        if (BucketAccess.ForBucket(request.Bucket).Block.BlockPublicPolicy && PublicPolicy.IsPublic(policy))
         {
-            return S3Errors.AccessDenied.Because("Public policies are prevented by the BlockPublicPolicy setting of the bucket's public access block.");
+            return S3Errors.AccessDenied.WithMessage("Public policies are prevented by the BlockPublicPolicy setting of the bucket's public access block.");
         }
 
-        if (ShutsOut(request, policy))
+        if (LocksOutCaller(request, policy))
         {
-            return S3Errors.AccessDenied.Because($"The policy denies the caller any further change of it; {ConfirmHeader} would confirm that.");
+            return S3Errors.AccessDenied.WithMessage($"The policy denies the caller any further change of it; {ConfirmHeader} would confirm that.");
         }
 
-        return await configurations.SetAsync(request, BucketAccess.PolicyName, kept, cancellationToken) is { } failed ? failed : S3Response.NoContent();
+        return await configurations.SetAsync(request, BucketAccess.PolicyName, storedPolicy, cancellationToken) is { } failed ? failed : S3Response.NoContent();
     }
 
     // The account root can never be locked out.
-    private static bool ShutsOut(S3Request request, PolicyDocument policy)
+    private static bool LocksOutCaller(S3Request request, PolicyDocument policy)
     {
-        if (request.Caller is Caller.Account { HasAccountRights: true } || string.Equals(request.Header(ConfirmHeader), "true", StringComparison.OrdinalIgnoreCase))
+        if (request.Caller is Caller.Account { HasFullAccountAccess: true } || string.Equals(request.Header(ConfirmHeader), "true", StringComparison.OrdinalIgnoreCase))
         {
             return false;
         }
 
-        var question = new PolicyQuestion(
+        var policyRequest = new PolicyRequest(
             "s3:PutBucketPolicy", BucketPolicyRules.Arn(request.Bucket.Name, key: null), PolicyCallers.Of(request.Caller), NoConditionKeys.Instance);
-        return policy.Decide(question) == PolicyDecision.Deny;
+        return policy.Evaluate(policyRequest) == PolicyDecision.Deny;
     }
 }

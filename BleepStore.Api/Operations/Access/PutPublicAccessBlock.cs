@@ -15,12 +15,12 @@ internal sealed class PutPublicAccessBlock(BucketConfigurations configurations) 
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("PublicAccessBlockConfiguration"),
         Errors = [S3Errors.InvalidRequest, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketPublicAccessBlock", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketPublicAccessBlock", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: false, cancellationToken);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken);
         return await configurations.PutAsync(request, PublicAccessBlock.Document, PublicAccessBlock.Document.Parse(body), cancellationToken);
     }
 }

@@ -24,12 +24,12 @@ internal static class ContinuationToken
         }
         catch (Exception e) when (e is FormatException or ArgumentException)
         {
-            throw new S3Exception(Incorrect, e);
+            throw new S3Exception(InvalidTokenError, e);
         }
 
-        throw new S3Exception(Incorrect);
+        throw new S3Exception(InvalidTokenError);
     }
 
     /// <summary>The error for a malformed token. S3 includes the argument name but omits its value.</summary>
-    private static S3Error Incorrect { get; } = S3Errors.InvalidArgument.Because("The continuation token provided is incorrect").With("ArgumentName", "continuation-token");
+    private static S3Error InvalidTokenError { get; } = S3Errors.InvalidArgument.WithMessage("The continuation token provided is incorrect").With("ArgumentName", "continuation-token");
 }

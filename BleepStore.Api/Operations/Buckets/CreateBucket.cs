@@ -33,9 +33,9 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
             S3Errors.BadRequest, S3Errors.BucketAlreadyExists, S3Errors.BucketAlreadyOwnedByYou, S3Errors.IllegalLocationConstraintException, S3Errors.InvalidBucketName,
             S3Errors.InvalidBucketAclWithObjectOwnership, S3Errors.InvalidLocationConstraint, S3Errors.InvalidTag, S3Errors.MalformedXML,
         ],
-        Demands = request => [Demand.OnService("s3:CreateBucket", request.Bucket)],
+        Requirements = request => [AccessRequirement.OnService("s3:CreateBucket", request.Bucket)],
         HasConditionsOnDocument = true,
-        HeaderActions = HeaderAction.OfNewBucket,
+        HeaderActions = HeaderAction.ForNewBucket,
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -46,28 +46,28 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
             return S3Errors.InvalidBucketName.With("BucketName", name);
         }
 
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var document = await request.ReadDocumentAsync(cancellationToken);
         var configuration = ReadConfiguration(document);
-        if (CheckLocation(configuration?.ChildText("LocationConstraint")) is { } wrongPlace)
+        if (CheckLocation(configuration?.ChildText("LocationConstraint")) is { } locationError)
         {
-            return wrongPlace;
+            return locationError;
         }
 
-        var tags = configuration?.Child("Tags") is { } element ? Tags.OfNewBucket(element) : [];
+        var tags = configuration?.Child("Tags") is { } element ? Tags.FromCreateBucketXml(element) : [];
         if (!tags.IsEmpty && !await authorizer.IsAllowedOnNewBucketAsync(request, "s3:TagResource", document, cancellationToken))
         {
             return S3Errors.AccessDenied;
         }
 
-        var given = await acls.FromHeadersAsync(request, request.CallerId, bucketOwnerId: null, cancellationToken);
+        var requestedAcl = await acls.FromHeadersAsync(request, request.CallerId, bucketOwnerId: null, cancellationToken);
         var bucket = new BucketRecord
         {
             Name = name,
             Region = region.Name,
             OwnerId = request.CallerId,
             ObjectLockEnabled = ReadLock(request),
-            Acl = given ?? CannedAcl.Private(request.CallerId),
+            Acl = requestedAcl ?? CannedAcl.Private(request.CallerId),
         };
         if (ReadOwnership(request) is { } controls)
         {
@@ -89,7 +89,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         {
             // Re-creating a bucket that the caller already owns succeeds only in us-east-1.
             return region.Name == ClassicRegion
-                ? await RecreateAsync(request, bucket, isListGiven: given is not null, cancellationToken)
+                ? await RecreateAsync(request, bucket, hasRequestedAcl: requestedAcl is not null, cancellationToken)
                 : S3Errors.BucketAlreadyOwnedByYou.With("BucketName", name);
         }
 
@@ -97,7 +97,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
     }
 
     /// <summary>Resets the existing bucket's ACL to the requested ACL, as AWS documents. Other settings are unchanged.</summary>
-    private async ValueTask<S3Response> RecreateAsync(S3Request request, BucketRecord bucket, bool isListGiven, CancellationToken cancellationToken)
+    private async ValueTask<S3Response> RecreateAsync(S3Request request, BucketRecord bucket, bool hasRequestedAcl, CancellationToken cancellationToken)
     {
         if (await metadata.FindBucketAsync(bucket.Name, cancellationToken) is { } existing && existing.OwnerId == bucket.OwnerId)
         {
@@ -110,15 +110,15 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
             }
 
             // Re-creating a bucket must not bypass the PutBucketAcl permission or the bucket's ACL restrictions.
-            if (isListGiven && !await authorizer.IsAllowedAsync(
-                request.Verified, Definition, Demand.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming), existing, cancellationToken))
+            if (hasRequestedAcl && !await authorizer.IsAllowedAsync(
+                request.Verified, Definition, AccessRequirement.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming), existing, cancellationToken))
             {
                 return S3Errors.AccessDenied;
             }
 
-            if (isListGiven)
+            if (hasRequestedAcl)
             {
-                AclLimits.Check(request, existing, bucket.Acl);
+                AclRestrictions.Check(request, existing, bucket.Acl);
             }
 
             // Ignore a concurrent deletion: the bucket existed when the create command ran.
@@ -139,7 +139,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
     private static OwnershipControls? ReadOwnership(S3Request request) => request.Header(OwnershipHeader) switch
     {
         null => null,
-        var name => OwnershipControls.Named(name) is { } ownership
+        var name => OwnershipControls.ParseName(name) is { } ownership
             ? new OwnershipControls(ownership)
             : throw new S3Exception(S3Errors.Argument(OwnershipHeader, $"Invalid {OwnershipHeader} header: {name}")),
     };
@@ -164,7 +164,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
     {
         if (constraint is null)
         {
-            return region.Name == ClassicRegion ? null : S3Errors.IllegalLocationConstraintException.Because(
+            return region.Name == ClassicRegion ? null : S3Errors.IllegalLocationConstraintException.WithMessage(
                 "The unspecified location constraint is incompatible for the region specific endpoint this request was sent to.");
         }
 
@@ -173,7 +173,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
             return S3Errors.InvalidLocationConstraint.With("LocationConstraint", constraint);
         }
 
-        return constraint == region.Name || (constraint == "EU" && region.Name == "eu-west-1") ? null : S3Errors.IllegalLocationConstraintException.Because(
+        return constraint == region.Name || (constraint == "EU" && region.Name == "eu-west-1") ? null : S3Errors.IllegalLocationConstraintException.WithMessage(
             $"The {constraint} location constraint is incompatible for the region specific endpoint this request was sent to.");
     }
 }

@@ -16,7 +16,7 @@ internal sealed class DeleteBucket(IMetadataStore metadata, TimeProvider time) :
         SuccessStatus = 204,
         Event = EventTypes.BucketDeleted,
         Errors = [S3Errors.BucketNotEmpty, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:DeleteBucket", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:DeleteBucket", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -25,7 +25,7 @@ internal sealed class DeleteBucket(IMetadataStore metadata, TimeProvider time) :
             new Commands.DeleteBucket { Time = time.GetUtcNow(), Bucket = request.Bucket.Name, BucketId = request.Bucket.BucketId, Event = request.Event }, cancellationToken);
         return OutcomeErrors.Map(outcome, request) is not { } error ? S3Response.NoContent()
             : outcome.Status == Commands.WriteStatus.BucketNotEmpty && request.Bucket.Versioning != VersioningState.Unversioned
-                ? error.Because($"{error.Message}. You must delete all versions in the bucket.")
+                ? error.WithMessage($"{error.Message}. You must delete all versions in the bucket.")
                 : error;
     }
 }

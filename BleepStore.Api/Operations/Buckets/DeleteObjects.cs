@@ -26,13 +26,13 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         Event = EventTypes.ObjectsDeleted,
         Notification = "s3:ObjectRemoved",
         Errors = [S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.UserKeyMustBeSpecified],
-        Demands = request => [Demand.OnBucket("s3:DeleteObject", AclPermission.Write, request) with { IsPerKey = true }],
+        Requirements = request => [AccessRequirement.OnBucket("s3:DeleteObject", AclPermission.Write, request) with { IsPerKey = true }],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
-        using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxDeleteXmlBytes) with { IntegrityMustBeSent = true, TooLarge = S3Errors.MalformedXML });
+        ObjectHeaders.RejectUnsupported(request);
+        using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxDeleteXmlBytes) with { RequiresChecksum = true, TooLarge = S3Errors.MalformedXML });
         var bytes = await body.ReadAllAsync(cancellationToken);
         if (bytes.Length == 0)
         {
@@ -47,9 +47,9 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         }
 
         // Finish parsing before deleting so that a rejected request has no effect.
-        var bypasses = GovernanceBypass.IsGiven(request);
+        var bypasses = GovernanceBypass.Applies(request);
         var isQuiet = document.ChildText("Quiet")?.Trim() == "true";
-        var accepted = await AcceptAsync(request, entries, bypasses, cancellationToken);
+        var accepted = await AuthorizeEntriesAsync(request, entries, bypasses, cancellationToken);
         var outcomes = accepted.IsEmpty ? [] : await metadata.ExecuteAsync(
             new Commands.DeleteObjects
             {
@@ -57,7 +57,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
                 Time = time.GetUtcNow(),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
-                Keys = [.. accepted.Select(entry => new Commands.ObjectToDelete(entry.Key, entry.IfMatch, entry.VersionId) { IfSize = entry.IfSize, IfLastModified = entry.IfLastModified, OnlyOf = entry.OnlyOf })],
+                Keys = [.. accepted.Select(entry => new Commands.ObjectToDelete(entry.Key, entry.IfMatch, entry.VersionId) { IfSize = entry.IfSize, IfLastModified = entry.IfLastModified, OnlyOf = entry.RequiredOwnerId })],
                 OwnerId = request.CallerId,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 AddsMarkers = request.Bucket.Versioning != VersioningState.Unversioned,
@@ -67,38 +67,38 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         foreach (var (entry, outcome) in accepted.Zip(outcomes))
         {
             entry.Outcome = outcome;
-            entry.Refusal = OutcomeErrors.Map(outcome.Status, entry.Key);
+            entry.Error = OutcomeErrors.Map(outcome.Status, entry.Key);
         }
 
-        return Answer(entries, isQuiet);
+        return CreateResponse(entries, isQuiet);
     }
 
     /// <summary>Returns the valid, authorized entries and records an error on the rest.</summary>
-    private async ValueTask<ImmutableArray<Entry>> AcceptAsync(
+    private async ValueTask<ImmutableArray<Entry>> AuthorizeEntriesAsync(
         S3Request request, ImmutableArray<Entry> entries, bool bypasses, CancellationToken cancellationToken)
     {
-        foreach (var entry in entries.Where(entry => entry.Refusal is null))
+        foreach (var entry in entries.Where(entry => entry.Error is null))
         {
-            var demand = Demand.OnKeyVersion(entry.VersionId, request.Incoming) with { Key = entry.Key };
-            var bypass = bypasses && entry.VersionId is not null ? demand with { Action = GovernanceBypass.Action, Permission = null } : null;
-            if (!await authorizer.IsAllowedAsync(request.Verified, Definition, demand, request.Bucket, cancellationToken)
+            var requirement = AccessRequirement.OnKeyVersion(entry.VersionId, request.Incoming) with { Key = entry.Key };
+            var bypass = bypasses && entry.VersionId is not null ? requirement with { Action = GovernanceBypass.Action, Permission = null } : null;
+            if (!await authorizer.IsAllowedAsync(request.Verified, Definition, requirement, request.Bucket, cancellationToken)
                 || (bypass is not null && !await authorizer.IsAllowedAsync(request.Verified, Definition, bypass, request.Bucket, cancellationToken)))
             {
-                entry.Refusal = S3Errors.AccessDenied;
+                entry.Error = S3Errors.AccessDenied;
             }
             else if (entry.VersionId is { } versionId && !ObjectVersions.IsWellFormed(versionId)
                 && await metadata.FindVersionAsync(request.Bucket.BucketId, entry.Key, versionId, cancellationToken) is null)
             {
                 // DeleteObject differs: it returns InvalidArgument for a malformed version ID.
-                entry.Refusal = S3Errors.NoSuchVersion;
+                entry.Error = S3Errors.NoSuchVersion;
             }
             else
             {
-                entry.OnlyOf = await authorizer.FindWriteLimitAsync(request.Verified, Definition, demand, request.Bucket, cancellationToken);
+                entry.RequiredOwnerId = await authorizer.FindRequiredOwnerAsync(request.Verified, Definition, requirement, request.Bucket, cancellationToken);
             }
         }
 
-        return [.. entries.Where(entry => entry.Refusal is null)];
+        return [.. entries.Where(entry => entry.Error is null)];
     }
 
     private static Entry ReadEntry(XmlNode node)
@@ -107,24 +107,24 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         var key = node.RequiredText("Key");
         var versionId = node.ChildText("VersionId");
         var eTag = node.ChildText("ETag");
-        var refusal = key.Length == 0 ? throw new S3Exception(S3Errors.UserKeyMustBeSpecified)
+        var rejection = key.Length == 0 ? throw new S3Exception(S3Errors.UserKeyMustBeSpecified)
             : System.Text.Encoding.UTF8.GetByteCount(key) > S3Limits.MaxKeyBytes ? S3Errors.KeyTooLongError
             : null;
         return new Entry(
-            key, string.IsNullOrEmpty(versionId) ? null : versionId, eTag is null ? null : ReadConditions.Unquote(eTag.Trim()).ToString(), refusal)
+            key, string.IsNullOrEmpty(versionId) ? null : versionId, eTag is null ? null : ReadConditions.Unquote(eTag.Trim()).ToString(), rejection)
         {
             IfSize = node.ChildText("Size") is { } size ? WriteConditions.ParseSize(size) ?? throw new S3Exception(S3Errors.MalformedXML) : null,
             IfLastModified = node.ChildText("LastModifiedTime") is { } time ? WriteConditions.ParseTime(time) ?? throw new S3Exception(S3Errors.MalformedXML) : null,
         };
     }
 
-    private static S3Response Answer(ImmutableArray<Entry> entries, bool isQuiet)
-        => S3Response.OfXml(writer =>
+    private static S3Response CreateResponse(ImmutableArray<Entry> entries, bool isQuiet)
+        => S3Response.FromXml(writer =>
         {
             writer.StartS3("DeleteResult");
             foreach (var entry in entries)
             {
-                if (entry.Refusal is not null || !isQuiet)
+                if (entry.Error is not null || !isQuiet)
                 {
                     entry.Write(writer);
                 }
@@ -134,7 +134,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         });
 
     /// <summary>A requested deletion and its result. Uses reference equality so that duplicate keys get separate results.</summary>
-    private sealed class Entry(string key, string? versionId, string? ifMatch, S3Error? refusal)
+    private sealed class Entry(string key, string? versionId, string? ifMatch, S3Error? rejection)
     {
         public string Key { get; } = key;
 
@@ -147,22 +147,22 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         public DateTimeOffset? IfLastModified { get; init; }
 
         /// <summary>Account that must own the object; null for any.</summary>
-        public string? OnlyOf { get; set; }
+        public string? RequiredOwnerId { get; set; }
 
         /// <summary>The error for this entry, or null if it has not failed.</summary>
-        public S3Error? Refusal { get; set; } = refusal;
+        public S3Error? Error { get; set; } = rejection;
 
         public Commands.WriteOutcome? Outcome { get; set; }
 
         public void Write(S3XmlWriter writer)
         {
-            writer.Start(Refusal is null ? "Deleted" : "Error");
+            writer.Start(Error is null ? "Deleted" : "Error");
             writer.Element("Key", Key);
             writer.Optional("VersionId", VersionId);
-            if (Refusal is not null)
+            if (Error is not null)
             {
-                writer.Element("Code", Refusal.Code);
-                writer.Element("Message", Refusal.Message);
+                writer.Element("Code", Error.Code);
+                writer.Element("Message", Error.Message);
             }
             else if (Outcome is { IsDeleteMarker: true } outcome)
             {

@@ -16,13 +16,13 @@ internal sealed class GetBucketAcl(IMetadataStore metadata) : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("AccessControlPolicy"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetBucketAcl", AclPermission.ReadAcp, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketAcl", AclPermission.ReadAcp, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var acl = AclLimits.InForce(request.Bucket, request.Bucket.Acl);
+        var acl = AclRestrictions.GetEffectiveAcl(request.Bucket, request.Bucket.Acl);
         var names = await AclXml.FindNamesAsync(metadata, acl, cancellationToken);
-        return S3Response.OfXml(writer => AclXml.Write(writer, acl, names));
+        return S3Response.FromXml(writer => AclXml.Write(writer, acl, names));
     }
 }

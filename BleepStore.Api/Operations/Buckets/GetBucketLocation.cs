@@ -13,11 +13,11 @@ internal sealed class GetBucketLocation : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("LocationConstraint"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetBucketLocation", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketLocation", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(S3Response.OfXml(writer =>
+        => ValueTask.FromResult(S3Response.FromXml(writer =>
         {
             writer.StartS3("LocationConstraint");
             writer.Text(request.Bucket.Region == "us-east-1" ? "" : request.Bucket.Region);

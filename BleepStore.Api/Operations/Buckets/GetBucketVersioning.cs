@@ -14,13 +14,13 @@ internal sealed class GetBucketVersioning : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("VersioningConfiguration"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetBucketVersioning", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketVersioning", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         var state = request.Bucket.Versioning;
-        return ValueTask.FromResult(S3Response.OfXml(writer =>
+        return ValueTask.FromResult(S3Response.FromXml(writer =>
         {
             writer.StartS3("VersioningConfiguration");
             writer.Optional("Status", state == VersioningState.Unversioned ? null : state.ToString());

@@ -14,11 +14,11 @@ internal sealed class GetObjectLockConfiguration : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ObjectLockConfiguration"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.ObjectLockConfigurationNotFoundError],
-        Demands = request => [Demand.OnBucket("s3:GetBucketObjectLockConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketObjectLockConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult<S3Response>(request.Bucket.ObjectLockEnabled
-            ? S3Response.OfXml(writer => LockXml.WriteConfiguration(writer, request.Bucket.DefaultRetention))
+            ? S3Response.FromXml(writer => LockXml.WriteConfiguration(writer, request.Bucket.DefaultRetention))
             : S3Errors.ObjectLockConfigurationNotFoundError.With("BucketName", request.Bucket.Name));
 }

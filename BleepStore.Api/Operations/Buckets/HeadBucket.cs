@@ -12,7 +12,7 @@ internal sealed class HeadBucket : IS3Operation
         Summary = "Checks that a bucket exists and that the caller can access it.",
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:ListBucket", AclPermission.Read, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:ListBucket", AclPermission.Read, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)

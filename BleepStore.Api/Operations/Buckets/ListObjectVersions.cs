@@ -9,7 +9,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Buckets;
 
 /// <summary>ListObjectVersions: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectVersions.html</summary>
-internal sealed class ListObjectVersions(IMetadataStore metadata, ListingTurns turns) : IS3Operation
+internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter limiter) : IS3Operation
 {
     private const string VersionIdMarker = "version-id-marker";
 
@@ -21,7 +21,7 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingTurns t
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-optional-object-attributes"],
         ResponseBody = S3Body.Xml("ListVersionsResult"),
         Errors = [S3Errors.InvalidArgument, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:ListBucketVersions", AclPermission.Read, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:ListBucketVersions", AclPermission.Read, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -29,16 +29,16 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingTurns t
         var listing = ObjectListing.Read(request.Query, "max-keys");
         var keyMarker = request.Query["key-marker"] ?? "";
         var versionIdMarker = request.Query[VersionIdMarker];
-        if (await RefusalAsync(request, keyMarker, versionIdMarker, cancellationToken) is { } refusal)
+        if (await ValidateMarkersAsync(request, keyMarker, versionIdMarker, cancellationToken) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         var query = new VersionListQuery(listing.Prefix, listing.Delimiter, keyMarker.Length == 0 ? null : keyMarker, versionIdMarker, listing.Limit);
-        using var turn = await turns.TakeAsync(cancellationToken);
+        using var lease = await limiter.AcquireAsync(cancellationToken);
         var page = await metadata.ListVersionsAsync(request.Bucket.BucketId, query, cancellationToken);
         var owners = await ObjectListing.FindOwnersAsync(metadata, page.Versions.Select(row => row.Version.Acl.OwnerId), cancellationToken);
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("ListVersionsResult");
             writer.Element("Name", request.Bucket.Name);
@@ -85,7 +85,7 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingTurns t
         writer.End();
     }
 
-    private async ValueTask<S3Error?> RefusalAsync(S3Request request, string keyMarker, string? versionIdMarker, CancellationToken cancellationToken)
+    private async ValueTask<S3Error?> ValidateMarkersAsync(S3Request request, string keyMarker, string? versionIdMarker, CancellationToken cancellationToken)
     {
         if (versionIdMarker is null)
         {

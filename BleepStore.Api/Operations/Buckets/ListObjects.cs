@@ -6,10 +6,10 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Buckets;
 
 /// <summary>ListObjects: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjects.html</summary>
-internal sealed class ListObjects(IMetadataStore metadata, ListingTurns turns) : IS3Operation
+internal sealed class ListObjects(IMetadataStore metadata, ListingLimiter limiter) : IS3Operation
 {
     // Ignoring these V2 parameters would make a client paginate forever. As in S3, any list-type other than 2 selects V1.
-    private static readonly (string Parameter, string Name)[] OfVersion2 = [("continuation-token", "continuation-token"), ("start-after", "startAfter")];
+    private static readonly (string Parameter, string Name)[] V2Parameters = [("continuation-token", "continuation-token"), ("start-after", "startAfter")];
 
     public static S3OperationDefinition Definition { get; } = new("ListObjects", "GET", S3Resource.Bucket)
     {
@@ -18,29 +18,29 @@ internal sealed class ListObjects(IMetadataStore metadata, ListingTurns turns) :
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-optional-object-attributes"],
         ResponseBody = S3Body.Xml("ListBucketResult"),
         Errors = [S3Errors.InvalidArgument, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:ListBucket", AclPermission.Read, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:ListBucket", AclPermission.Read, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        foreach (var (parameter, name) in OfVersion2)
+        foreach (var (parameter, name) in V2Parameters)
         {
             if (request.Query[parameter] is not null)
             {
-                return S3Errors.InvalidArgument.Because($"{name} only supported in REST.GET.BUCKET with list-type=2").With("ArgumentName", parameter);
+                return S3Errors.InvalidArgument.WithMessage($"{name} only supported in REST.GET.BUCKET with list-type=2").With("ArgumentName", parameter);
             }
         }
 
         var listing = ObjectListing.Read(request.Query, "max-keys");
         var marker = request.Query["marker"] ?? "";
-        using var turn = await turns.TakeAsync(cancellationToken);
+        using var lease = await limiter.AcquireAsync(cancellationToken);
         var page = await listing.ReadPageAsync(metadata, request, marker.Length == 0 ? null : marker, cancellationToken);
 
         // Omit owners for anonymous callers.
         var owners = request.Verified.IsSigned
             ? await ObjectListing.FindOwnersAsync(metadata, page.Objects.Select(record => record.Acl.OwnerId), cancellationToken)
             : null;
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("ListBucketResult");
             writer.Element("Name", request.Bucket.Name);

@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Buckets;
 
 /// <summary>ListObjectsV2: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html</summary>
-internal sealed class ListObjectsV2(IMetadataStore metadata, ListingTurns turns) : IS3Operation
+internal sealed class ListObjectsV2(IMetadataStore metadata, ListingLimiter limiter) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("ListObjectsV2", "GET", S3Resource.Bucket)
     {
@@ -16,26 +16,26 @@ internal sealed class ListObjectsV2(IMetadataStore metadata, ListingTurns turns)
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-optional-object-attributes"],
         ResponseBody = S3Body.Xml("ListBucketResult"),
         Errors = [S3Errors.InvalidArgument, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:ListBucket", AclPermission.Read, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:ListBucket", AclPermission.Read, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         if (request.Query["marker"] is not null)
         {
-            return S3Errors.InvalidArgument.Because("Marker unsupported with REST.GET.BUCKET in list-type=2").With("ArgumentName", "marker");
+            return S3Errors.InvalidArgument.WithMessage("Marker unsupported with REST.GET.BUCKET in list-type=2").With("ArgumentName", "marker");
         }
 
         var listing = ObjectListing.Read(request.Query, "max-keys");
         var token = request.Query["continuation-token"];
         var startAfter = request.Query["start-after"];
         var after = token is not null ? ContinuationToken.Decode(token) : string.IsNullOrEmpty(startAfter) ? null : startAfter;
-        using var turn = await turns.TakeAsync(cancellationToken);
+        using var lease = await limiter.AcquireAsync(cancellationToken);
         var page = await listing.ReadPageAsync(metadata, request, after, cancellationToken);
         var owners = request.Verified.IsSigned && request.Query["fetch-owner"] == "true"
             ? await ObjectListing.FindOwnersAsync(metadata, page.Objects.Select(record => record.Acl.OwnerId), cancellationToken)
             : null;
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("ListBucketResult");
             writer.Element("Name", request.Bucket.Name);

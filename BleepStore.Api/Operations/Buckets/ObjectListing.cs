@@ -72,7 +72,7 @@ internal sealed class ObjectListing
     {
         if (query.Contains("versions"))
         {
-            return S3Errors.InvalidArgument.Because($"{parameter} cannot be negative").With("ArgumentName", parameter);
+            return S3Errors.InvalidArgument.WithMessage($"{parameter} cannot be negative").With("ArgumentName", parameter);
         }
 
         var name = parameter == "max-keys" ? "maxKeys" : parameter;

@@ -22,12 +22,12 @@ internal sealed class PutBucketVersioning(IMetadataStore metadata, TimeProvider 
             S3Errors.IllegalVersioningConfigurationException, S3Errors.InvalidBucketState, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError,
             S3Errors.NoSuchBucket,
         ],
-        Demands = request => [Demand.OnBucket("s3:PutBucketVersioning", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketVersioning", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxXmlBytes));
         var bytes = await body.ReadAllAsync(cancellationToken);
         if (bytes.Length == 0)
@@ -44,7 +44,7 @@ internal sealed class PutBucketVersioning(IMetadataStore metadata, TimeProvider 
 
         if (document.ChildText("Status")?.Trim() is not { } status)
         {
-            return S3Errors.IllegalVersioningConfigurationException.Because("The Versioning element must be specified");
+            return S3Errors.IllegalVersioningConfigurationException.WithMessage("The Versioning element must be specified");
         }
 
         if (status is not ("Enabled" or "Suspended"))

@@ -18,12 +18,12 @@ internal sealed class PutObjectLockConfiguration(IMetadataStore metadata, TimePr
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("ObjectLockConfiguration"),
         Errors = [S3Errors.InvalidArgument, S3Errors.InvalidBucketState, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketObjectLockConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketObjectLockConfiguration", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: true, cancellationToken);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: true, cancellationToken);
         var outcome = await metadata.ExecuteAsync(
             new Commands.SetObjectLockConfiguration
             {

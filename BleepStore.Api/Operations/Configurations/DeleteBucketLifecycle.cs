@@ -14,7 +14,7 @@ internal sealed class DeleteBucketLifecycle(BucketConfigurations configurations)
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutLifecycleConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutLifecycleConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)

@@ -14,7 +14,7 @@ internal sealed class DeleteBucketTagging(BucketConfigurations configurations) :
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 204,
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketTagging", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketTagging", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)

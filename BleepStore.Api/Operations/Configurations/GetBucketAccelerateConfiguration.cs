@@ -14,9 +14,9 @@ internal sealed class GetBucketAccelerateConfiguration : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("AccelerateConfiguration"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetAccelerateConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetAccelerateConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(TransferAcceleration.Document.Answer(TransferAcceleration.Document.Find(request.Bucket) ?? TransferAcceleration.Default));
+        => ValueTask.FromResult(TransferAcceleration.Document.CreateResponse(TransferAcceleration.Document.Find(request.Bucket) ?? TransferAcceleration.Default));
 }

@@ -14,11 +14,11 @@ internal sealed class GetBucketCors : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("CORSConfiguration"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchCORSConfiguration],
-        Demands = request => [Demand.OnBucket("s3:GetBucketCORS", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketCORS", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(CorsConfiguration.Document.Find(request.Bucket) is { } found
-            ? CorsConfiguration.Document.Answer(found)
+            ? CorsConfiguration.Document.CreateResponse(found)
             : S3Errors.NoSuchCORSConfiguration.With("BucketName", request.Bucket.Name));
 }

@@ -15,12 +15,12 @@ internal sealed class GetBucketEncryption(EncryptionSettings settings) : IS3Oper
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ServerSideEncryptionConfiguration"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.ServerSideEncryptionConfigurationNotFoundError],
-        Demands = request => [Demand.OnBucket("s3:GetEncryptionConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetEncryptionConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(EncryptionConfiguration.Document.Find(request.Bucket) is { } found
-            ? EncryptionConfiguration.Document.Answer(found)
-            : settings.EncryptsByDefault ? EncryptionConfiguration.Document.Answer(new EncryptionConfiguration(EncryptionConfiguration.Aes256, KeyId: null, BucketKeyEnabled: false))
+            ? EncryptionConfiguration.Document.CreateResponse(found)
+            : settings.EncryptsByDefault ? EncryptionConfiguration.Document.CreateResponse(new EncryptionConfiguration(EncryptionConfiguration.Aes256, KeyId: null, BucketKeyEnabled: false))
             : S3Errors.ServerSideEncryptionConfigurationNotFoundError.With("BucketName", request.Bucket.Name));
 }

@@ -14,7 +14,7 @@ internal sealed class GetBucketIntelligentTieringConfiguration : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         SuccessStatus = 404,
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchConfiguration],
-        Demands = request => [Demand.OnBucket("s3:GetIntelligentTieringConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetIntelligentTieringConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)

@@ -14,11 +14,11 @@ internal sealed class GetBucketLifecycleConfiguration : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("LifecycleConfiguration"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchLifecycleConfiguration],
-        Demands = request => [Demand.OnBucket("s3:GetLifecycleConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetLifecycleConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(LifecycleConfiguration.Document.Find(request.Bucket) is { } found
-            ? LifecycleConfiguration.Document.Answer(found).With(LifecycleConfiguration.MinimumSizeHeader, found.MinimumSize)
+            ? LifecycleConfiguration.Document.CreateResponse(found).With(LifecycleConfiguration.MinimumSizeHeader, found.MinimumSize)
             : S3Errors.NoSuchLifecycleConfiguration.With("BucketName", request.Bucket.Name));
 }

@@ -14,9 +14,9 @@ internal sealed class GetBucketLogging : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("BucketLoggingStatus"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetBucketLogging", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketLogging", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(LoggingConfiguration.Document.Answer(LoggingConfiguration.Document.Find(request.Bucket) ?? LoggingConfiguration.Default));
+        => ValueTask.FromResult(LoggingConfiguration.Document.CreateResponse(LoggingConfiguration.Document.Find(request.Bucket) ?? LoggingConfiguration.Default));
 }

@@ -14,9 +14,9 @@ internal sealed class GetBucketNotificationConfiguration : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("NotificationConfiguration"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetBucketNotification", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketNotification", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(NotificationConfiguration.Document.Answer(NotificationConfiguration.Document.Find(request.Bucket) ?? NotificationConfiguration.Default));
+        => ValueTask.FromResult(NotificationConfiguration.Document.CreateResponse(NotificationConfiguration.Document.Find(request.Bucket) ?? NotificationConfiguration.Default));
 }

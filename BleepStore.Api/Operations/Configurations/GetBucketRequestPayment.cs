@@ -14,9 +14,9 @@ internal sealed class GetBucketRequestPayment : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("RequestPaymentConfiguration"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetBucketRequestPayment", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketRequestPayment", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(RequestPayment.Document.Answer(RequestPayment.Document.Find(request.Bucket) ?? RequestPayment.Default));
+        => ValueTask.FromResult(RequestPayment.Document.CreateResponse(RequestPayment.Document.Find(request.Bucket) ?? RequestPayment.Default));
 }

@@ -14,11 +14,11 @@ internal sealed class GetBucketTagging : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("Tagging"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchTagSet],
-        Demands = request => [Demand.OnBucket("s3:GetBucketTagging", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketTagging", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(BucketTagging.Document.Find(request.Bucket) is { } found
-            ? BucketTagging.Document.Answer(found)
+            ? BucketTagging.Document.CreateResponse(found)
             : S3Errors.NoSuchTagSet.With("BucketName", request.Bucket.Name));
 }

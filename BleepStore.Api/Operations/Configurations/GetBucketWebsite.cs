@@ -14,11 +14,11 @@ internal sealed class GetBucketWebsite : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("WebsiteConfiguration"),
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchWebsiteConfiguration],
-        Demands = request => [Demand.OnBucket("s3:GetBucketWebsite", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetBucketWebsite", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(WebsiteConfiguration.Document.Find(request.Bucket) is { } found
-            ? WebsiteConfiguration.Document.Answer(found)
+            ? WebsiteConfiguration.Document.CreateResponse(found)
             : S3Errors.NoSuchWebsiteConfiguration.With("BucketName", request.Bucket.Name));
 }

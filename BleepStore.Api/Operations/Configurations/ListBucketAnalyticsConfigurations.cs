@@ -15,9 +15,9 @@ internal sealed class ListBucketAnalyticsConfigurations : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ListBucketAnalyticsConfigurationResult"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetAnalyticsConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetAnalyticsConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(NoConfigurations.Answer("ListBucketAnalyticsConfigurationResult"));
+        => ValueTask.FromResult(EmptyConfigurationList.CreateResponse("ListBucketAnalyticsConfigurationResult"));
 }

@@ -15,9 +15,9 @@ internal sealed class ListBucketIntelligentTieringConfigurations : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ListBucketIntelligentTieringConfigurationsOutput"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetIntelligentTieringConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetIntelligentTieringConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(NoConfigurations.Answer("ListBucketIntelligentTieringConfigurationsOutput"));
+        => ValueTask.FromResult(EmptyConfigurationList.CreateResponse("ListBucketIntelligentTieringConfigurationsOutput"));
 }

@@ -15,9 +15,9 @@ internal sealed class ListBucketMetricsConfigurations : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ListMetricsConfigurationsResult"),
         Errors = [S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:GetMetricsConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:GetMetricsConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(NoConfigurations.Answer("ListMetricsConfigurationsResult"));
+        => ValueTask.FromResult(EmptyConfigurationList.CreateResponse("ListMetricsConfigurationsResult"));
 }

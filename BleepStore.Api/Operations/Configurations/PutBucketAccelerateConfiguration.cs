@@ -16,14 +16,14 @@ internal sealed class PutBucketAccelerateConfiguration(BucketConfigurations conf
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("AccelerateConfiguration"),
         Errors = [S3Errors.InvalidRequest, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutAccelerateConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutAccelerateConfiguration", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var acceleration = TransferAcceleration.Document.Parse(await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: false, cancellationToken));
+        var acceleration = TransferAcceleration.Document.Parse(await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken));
         return request.Bucket.Name.Contains('.', StringComparison.Ordinal)
-            ? S3Errors.InvalidRequest.Because("S3 Transfer Acceleration is not supported for buckets with periods (.) in their names")
+            ? S3Errors.InvalidRequest.WithMessage("S3 Transfer Acceleration is not supported for buckets with periods (.) in their names")
             : await configurations.PutAsync(request, TransferAcceleration.Document, acceleration, cancellationToken);
     }
 }

@@ -15,12 +15,12 @@ internal sealed class PutBucketCors(BucketConfigurations configurations) : IS3Op
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("CORSConfiguration"),
         Errors = [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketCORS", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketCORS", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: true, cancellationToken);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: true, cancellationToken);
         return await configurations.PutAsync(request, CorsConfiguration.Document, CorsConfiguration.Document.Parse(body), cancellationToken);
     }
 }

@@ -15,12 +15,12 @@ internal sealed class PutBucketEncryption(BucketConfigurations configurations) :
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("ServerSideEncryptionConfiguration"),
         Errors = [S3Errors.InvalidArgument, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.NotImplemented],
-        Demands = request => [Demand.OnBucket("s3:PutEncryptionConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutEncryptionConfiguration", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: false, cancellationToken);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken);
         return await configurations.PutAsync(request, EncryptionConfiguration.Document, EncryptionConfiguration.Document.Parse(body), cancellationToken);
     }
 }

@@ -16,14 +16,14 @@ internal sealed class PutBucketLifecycleConfiguration(BucketConfigurations confi
         OptionalHeaders = ["x-amz-expected-bucket-owner", LifecycleConfiguration.MinimumSizeHeader, .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("LifecycleConfiguration"),
         Errors = [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.NotImplemented],
-        Demands = request => [Demand.OnBucket("s3:PutLifecycleConfiguration", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutLifecycleConfiguration", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: true, cancellationToken, S3Limits.MaxLifecycleXmlBytes);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: true, cancellationToken, S3Limits.MaxLifecycleXmlBytes);
         var lifecycle = LifecycleConfiguration.Document.Parse(body).WithMinimumSize(request.Header(LifecycleConfiguration.MinimumSizeHeader));
-        var answer = await configurations.PutAsync(request, LifecycleConfiguration.Document, lifecycle, cancellationToken);
-        return answer.With(LifecycleConfiguration.MinimumSizeHeader, answer.Error is null ? lifecycle.MinimumSize : null);
+        var response = await configurations.PutAsync(request, LifecycleConfiguration.Document, lifecycle, cancellationToken);
+        return response.With(LifecycleConfiguration.MinimumSizeHeader, response.Error is null ? lifecycle.MinimumSize : null);
     }
 }

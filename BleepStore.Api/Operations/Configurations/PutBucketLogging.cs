@@ -9,7 +9,7 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Operations.Configurations;
 
 /// <summary>PutBucketLogging: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLogging.html</summary>
-internal sealed class PutBucketLogging(BucketConfigurations configurations, IMetadataStore metadata, AccessLogRights rights, TimeProvider time) : IS3Operation
+internal sealed class PutBucketLogging(BucketConfigurations configurations, IMetadataStore metadata, AccessLogPolicy logPolicy, TimeProvider time) : IS3Operation
 {
     private const string SampleName = "0123456789ABCDEF";
 
@@ -20,29 +20,29 @@ internal sealed class PutBucketLogging(BucketConfigurations configurations, IMet
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("BucketLoggingStatus"),
         Errors = [S3Errors.InvalidArgument, S3Errors.InvalidTargetBucketForLogging, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.UnresolvableGrantByEmailAddress],
-        Demands = request => [Demand.OnBucket("s3:PutBucketLogging", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketLogging", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var logging = LoggingConfiguration.Document.Parse(await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: false, cancellationToken));
+        var logging = LoggingConfiguration.Document.Parse(await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken));
         if (logging.TargetBucket is null)
         {
             return await configurations.SetAsync(request, LoggingConfiguration.Document.Name, document: null, cancellationToken) is { } error ? error : S3Response.Ok();
         }
 
-        return await RefuseTargetAsync(request, logging, logging.TargetBucket, cancellationToken) is { } refusal
-            ? refusal
+        return await ValidateTargetAsync(request, logging, logging.TargetBucket, cancellationToken) is { } rejection
+            ? rejection
             : await configurations.PutAsync(request, LoggingConfiguration.Document, await ResolveAsync(logging, cancellationToken), cancellationToken);
     }
 
-    private async ValueTask<S3Error?> RefuseTargetAsync(S3Request request, LoggingConfiguration logging, string target, CancellationToken cancellationToken)
+    private async ValueTask<S3Error?> ValidateTargetAsync(S3Request request, LoggingConfiguration logging, string target, CancellationToken cancellationToken)
     {
         var bucket = target == request.Bucket.Name ? request.Bucket : await metadata.FindBucketAsync(target, cancellationToken);
-        return bucket is null ? S3Errors.InvalidTargetBucketForLogging.Because("The target bucket for logging does not exist").With("TargetBucket", target)
+        return bucket is null ? S3Errors.InvalidTargetBucketForLogging.WithMessage("The target bucket for logging does not exist").With("TargetBucket", target)
             : bucket.OwnerId != request.Bucket.OwnerId ? S3Errors.InvalidTargetBucketForLogging.With("TargetBucket", target)
-            : rights.IsDenied(request.Bucket, bucket, AccessLogKey.Of(request.Bucket, logging, time.GetUtcNow().UtcDateTime, SampleName))
-                ? S3Errors.InvalidTargetBucketForLogging.Because(
+            : logPolicy.IsDenied(request.Bucket, bucket, AccessLogKey.Create(request.Bucket, logging, time.GetUtcNow().UtcDateTime, SampleName))
+                ? S3Errors.InvalidTargetBucketForLogging.WithMessage(
                     "The policy of the target bucket denies s3:PutObject to logging.s3.amazonaws.com, which delivers the log.").With("TargetBucket", target)
             : null;
     }

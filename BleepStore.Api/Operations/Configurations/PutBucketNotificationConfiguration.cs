@@ -18,36 +18,36 @@ internal sealed class PutBucketNotificationConfiguration(BucketConfigurations co
         OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-skip-destination-validation", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("NotificationConfiguration"),
         Errors = [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketNotification", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketNotification", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var notification = NotificationConfiguration.Document.Parse(await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: false, cancellationToken));
+        var notification = NotificationConfiguration.Document.Parse(await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken));
         if (!string.Equals(request.Header("x-amz-skip-destination-validation"), "true", StringComparison.OrdinalIgnoreCase)
-            && FindUnreachable(notification).ToList() is { Count: > 0 } unknown)
+            && FindUnknownDestinations(notification).ToList() is { Count: > 0 } unknown)
         {
-            return Refuse(unknown);
+            return CreateValidationError(unknown);
         }
 
         // An empty document is how S3 switches notifications off.
         var document = notification.IsEmpty ? null : NotificationConfiguration.Document.Format(notification);
-        var test = events.OfTest(request, notification);
+        var test = events.ForTest(request, notification);
         if (await configurations.SetAsync(request, NotificationConfiguration.Document.Name, document, cancellationToken, test) is { } error)
         {
             return error;
         }
 
-        events.Made(test);
+        events.OnCommitted(test);
         return S3Response.Ok();
     }
 
-    private IEnumerable<(string Arn, string Why)> FindUnreachable(NotificationConfiguration notification) => events.FindUnknown(notification).Select(target => (
+    private IEnumerable<(string Arn, string Why)> FindUnknownDestinations(NotificationConfiguration notification) => events.FindUnknown(notification).Select(target => (
         target.Arn, $"The destination {target.Kind.Noun} does not exist: the configuration of the server has no queue.targets entry named {target.Name}"));
 
-    private static S3Error Refuse(List<(string Arn, string Why)> unknown)
+    private static S3Error CreateValidationError(List<(string Arn, string Why)> unknown)
     {
-        var error = S3Errors.InvalidArgument.Because("Unable to validate the following destination configurations");
+        var error = S3Errors.InvalidArgument.WithMessage("Unable to validate the following destination configurations");
         for (var i = 0; i < unknown.Count; i++)
         {
             var number = (i + 1).ToString(CultureInfo.InvariantCulture);

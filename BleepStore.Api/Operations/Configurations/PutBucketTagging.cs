@@ -16,12 +16,12 @@ internal sealed class PutBucketTagging(BucketConfigurations configurations) : IS
         RequestBody = S3Body.Xml("Tagging"),
         SuccessStatus = 204,
         Errors = [S3Errors.BadRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketTagging", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketTagging", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: true, cancellationToken);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: true, cancellationToken);
         var tagging = BucketTagging.Document.Parse(body);
         return tagging.Tags.IsEmpty
             ? await configurations.DeleteAsync(request, BucketTagging.Document.Name, cancellationToken)

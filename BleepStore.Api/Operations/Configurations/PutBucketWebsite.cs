@@ -15,12 +15,12 @@ internal sealed class PutBucketWebsite(BucketConfigurations configurations) : IS
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("WebsiteConfiguration"),
         Errors = [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:PutBucketWebsite", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketWebsite", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var body = await BucketConfigurations.ReadBodyAsync(request, integrityMustBeSent: false, cancellationToken);
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken);
         return await configurations.PutAsync(request, WebsiteConfiguration.Document, WebsiteConfiguration.Document.Parse(body), cancellationToken);
     }
 }

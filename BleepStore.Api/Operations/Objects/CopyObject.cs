@@ -18,7 +18,7 @@ namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>CopyObject: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html</summary>
 internal sealed class CopyObject(
-    IMetadataStore metadata, ObjectCopier copier, WriteQueue writes, EncryptionRules encryptions, AclReader acls, CopiedTags tags, LateAnswers late, TimeProvider time) : IS3Operation
+    IMetadataStore metadata, ObjectCopier copier, WriteQueue writes, EncryptionRules encryptions, AclReader acls, TagCopyAuthorizer tags, DeferredResponses deferred, TimeProvider time) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("CopyObject", "PUT", S3Resource.Object)
     {
@@ -28,7 +28,7 @@ internal sealed class CopyObject(
         [
             "x-amz-metadata-directive", "x-amz-tagging-directive", "x-amz-copy-source-if-match", "x-amz-copy-source-if-none-match",
             "x-amz-copy-source-if-modified-since", "x-amz-copy-source-if-unmodified-since", "x-amz-checksum-algorithm", "x-amz-source-expected-bucket-owner",
-            "If-Match", "If-None-Match", .. ObjectHeaders.Stored, .. EncryptionHeaders.OfWrite, .. EncryptionHeaders.OfSource,
+            "If-Match", "If-None-Match", .. ObjectHeaders.Stored, .. EncryptionHeaders.WriteHeaders, .. EncryptionHeaders.SourceHeaders,
         ],
         ResponseBody = S3Body.Xml("CopyObjectResult"),
         Event = EventTypes.ObjectCreated,
@@ -38,24 +38,24 @@ internal sealed class CopyObject(
             S3Errors.AccessDenied, S3Errors.InvalidArgument, S3Errors.InvalidEncryptionAlgorithmError, S3Errors.InvalidRequest, S3Errors.KMSNotFoundException,
             S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.PreconditionFailed,
         ],
-        Refuse = CopySource.RefuseBody,
-        Demands = request => [CopySource.Demand(request), .. LockHeaders.Demands(request, Demand.OnKey("s3:PutObject", AclPermission.Write, request))],
-        HeaderActions = HeaderAction.OfNewObject,
+        Validate = CopySource.RejectBody,
+        Requirements = request => [CopySource.GetRequirement(request), .. LockHeaders.GetRequirements(request, AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request))],
+        HeaderActions = HeaderAction.ForNewObject,
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var from = CopySource.Parse(request.Incoming);
-        if (CopySourceRules.Refusal(request, from, time) is { } refusal)
+        if (CopySourceRules.Validate(request, from, time) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         var source = request.SourceObject ?? throw new InvalidOperationException("The copy source is missing after validation.");
         if (source.Size > S3Limits.MaxCopyBytes)
         {
-            return S3Errors.InvalidRequest.Because(
+            return S3Errors.InvalidRequest.WithMessage(
                 string.Create(CultureInfo.InvariantCulture, $"The specified copy source is larger than the maximum allowable size for a copy source: {S3Limits.MaxCopyBytes}"));
         }
 
@@ -63,14 +63,14 @@ internal sealed class CopyObject(
         var replacesTags = Directive(request, "x-amz-tagging-directive");
         if (from.Bucket == request.Bucket.Name && from.Key == request.Key && !replacesMetadata && request.Header("x-amz-storage-class") is null
             && request.Header(WebsiteRedirectLocation.Header) is null
-            && !EncryptionRules.MayDiffer(request, source)
+            && !EncryptionRules.MayChangeEncryption(request, source)
             && await IsCurrentAsync(request, source, cancellationToken))
         {
-            return S3Errors.InvalidRequest.Because(
+            return S3Errors.InvalidRequest.WithMessage(
                 "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.");
         }
 
-        if (!replacesTags && !await tags.MayGoAlongAsync(request, cancellationToken))
+        if (!replacesTags && !await tags.CanCopyAsync(request, cancellationToken))
         {
             return S3Errors.AccessDenied;
         }
@@ -78,7 +78,7 @@ internal sealed class CopyObject(
         var decryption = await encryptions.ForSourceAsync(request, source, cancellationToken);
         var encryption = await encryptions.ForCopyAsync(request, source, cancellationToken);
         var condition = WriteConditions.Read(request);
-        if (await RetryIdentities.RefusalAsync(metadata, request, condition, time, cancellationToken) is { } failed)
+        if (await RetryIdentities.CheckPreconditionAsync(metadata, request, condition, time, cancellationToken) is { } failed)
         {
             return failed;
         }
@@ -94,11 +94,11 @@ internal sealed class CopyObject(
             WebsiteRedirect = WebsiteRedirectLocation.Read(request),
             Encryption = encryption?.Record,
             Lock = LockHeaders.Read(request, time.GetUtcNow()),
-            Acl = AclLimits.OfNewObject(request, await acls.FromHeadersAsync(request, request.CallerId, request.Bucket.OwnerId, cancellationToken)),
+            Acl = AclRestrictions.ForNewObject(request, await acls.FromHeadersAsync(request, request.CallerId, request.Bucket.OwnerId, cancellationToken)),
         };
         var algorithm = request.Header("x-amz-checksum-algorithm") is { } name ? ChecksumAlgorithms.ParseName(name)
             : (ChecksumAlgorithm)(source.Checksum?.Algorithm ?? (int)ChecksumAlgorithm.Crc64Nvme);
-        return late.Answer(request.Incoming.RequestId, request.SourceBucket.Name, source.Key, HeldContent.Of(source), async ()
+        return deferred.Start(request.Incoming.RequestId, request.SourceBucket.Name, source.Key, HeldContent.Of(source), async ()
             => (await CopyAsync(request, source, draft, algorithm, condition, new CopyKeys(decryption?.Key, encryption?.Key), cancellationToken)).WithNewEncryption(encryption));
     }
 
@@ -135,14 +135,14 @@ internal sealed class CopyObject(
                 InlineBody = copied.Content.InlineBody,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 Condition = condition,
-                Retry = RetryIdentities.Of(request, condition)?.WithPayload(Encoding.UTF8.GetBytes(copied.ETag)),
+                Retry = RetryIdentities.FromRequest(request, condition)?.WithPayload(Encoding.UTF8.GetBytes(copied.ETag)),
             },
             copied.Content,
-            mayFollow: false,
+            canDefer: false,
             cancellationToken);
         return OutcomeErrors.Map(outcome, request) is { } error
-            ? WriteConditions.Name(error, condition)
-            : S3Response.OfXml(writer => CopyResult.Write(writer, copied, outcome.LastModified))
+            ? WriteConditions.WithCondition(error, condition)
+            : S3Response.FromXml(writer => CopyResult.Write(writer, copied, outcome.LastModified))
                 .WithChanged(outcome)
                 .WithExpiration(request.Bucket, draft, outcome.LastModified)
                 .With(CopySource.VersionHeader, CopySource.VersionOf(request));

@@ -12,11 +12,11 @@ namespace BleepStore.Api.Operations.Objects;
 internal static class CopySourceRules
 {
     /// <summary>Returns an error if the source version is missing or a precondition fails; otherwise, null.</summary>
-    public static S3Error? Refusal(S3Request request, CopySource from, TimeProvider time)
-        => request.SourceObject is { } source ? ReadConditions.DecideCopy(request.Header, source, time)
+    public static S3Error? Validate(S3Request request, CopySource from, TimeProvider time)
+        => request.SourceObject is { } source ? ReadConditions.EvaluateCopy(request.Header, source, time)
             : from.VersionId is null ? S3Errors.NoSuchKey.With("Key", from.Key)
             : request.SourceDeleteMarker is null ? ObjectVersions.NoSuchVersion(from.Key, from.VersionId)
-            : S3Errors.InvalidRequest.Because("The source of a copy request may not specifically refer to a delete marker by version id.");
+            : S3Errors.InvalidRequest.WithMessage("The source of a copy request may not specifically refer to a delete marker by version id.");
 }
 
 /// <summary>Writes the response body for CopyObject and UploadPartCopy.</summary>

@@ -16,19 +16,19 @@ internal sealed class DeleteObject(IMetadataStore metadata, TimeProvider time) :
     {
         Summary = "Deletes an object or version, or adds a delete marker in a versioned bucket. Succeeds if the object does not exist.",
         OptionalQuery = ["versionId"],
-        OptionalHeaders = [.. WriteConditions.OfDelete, GovernanceBypass.Header, "x-amz-expected-bucket-owner"],
+        OptionalHeaders = [.. WriteConditions.DeleteHeaders, GovernanceBypass.Header, "x-amz-expected-bucket-owner"],
         SuccessStatus = 204,
         Event = EventTypes.ObjectDeleted,
         Notification = "s3:ObjectRemoved",
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.PreconditionFailed],
-        Demands = request => request.Query[ObjectVersions.Parameter] is { } versionId
-            ? GovernanceBypass.Demands(request, Demand.OnKeyVersion(versionId, request))
-            : [Demand.OnKeyVersion(versionId: null, request)],
+        Requirements = request => request.Query[ObjectVersions.Parameter] is { } versionId
+            ? GovernanceBypass.GetRequirements(request, AccessRequirement.OnKeyVersion(versionId, request))
+            : [AccessRequirement.OnKeyVersion(versionId: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var versionId = request.Query[ObjectVersions.Parameter];
 
         // Deleting a nonexistent version succeeds, but a malformed version ID is an error.
@@ -43,17 +43,17 @@ internal sealed class DeleteObject(IMetadataStore metadata, TimeProvider time) :
             new Commands.DeleteObjects
             {
                 Event = request.Event,
-                Time = OriginalTime.Of(request, time),
+                Time = OriginalTime.Resolve(request, time),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 Keys = [new Commands.ObjectToDelete(request.Key, condition.IfMatch, versionId) { IfSize = condition.IfSize, IfLastModified = condition.IfLastModified, OnlyOf = condition.OnlyOf }],
                 OwnerId = request.CallerId,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 AddsMarkers = request.Bucket.Versioning != VersioningState.Unversioned,
-                BypassesGovernance = GovernanceBypass.IsGiven(request),
-                Retry = RetryIdentities.Of(request, condition)?.WithPayload([]),
+                BypassesGovernance = GovernanceBypass.Applies(request),
+                Retry = RetryIdentities.FromRequest(request, condition)?.WithPayload([]),
             },
             cancellationToken);
-        return OutcomeErrors.Map(outcomes[0], request) is { } error ? WriteConditions.Name(error, condition) : S3Response.NoContent().WithDeleted(outcomes[0]);
+        return OutcomeErrors.Map(outcomes[0], request) is { } error ? WriteConditions.WithCondition(error, condition) : S3Response.NoContent().WithDeleted(outcomes[0]);
     }
 }

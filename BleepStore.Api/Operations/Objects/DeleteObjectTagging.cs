@@ -17,7 +17,7 @@ internal sealed class DeleteObjectTagging(IMetadataStore metadata, TimeProvider 
         SuccessStatus = 204,
         Notification = "s3:ObjectTagging:Delete",
         Errors = [S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.OperationAborted],
-        Demands = request => [Demand.OnObjectVersion("s3:DeleteObjectTagging", "s3:DeleteObjectVersionTagging", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnObjectVersion("s3:DeleteObjectTagging", "s3:DeleteObjectVersionTagging", permission: null, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -25,7 +25,7 @@ internal sealed class DeleteObjectTagging(IMetadataStore metadata, TimeProvider 
         // A caller with only list permission is authorized if the key is missing. Stop here so that it cannot modify a concurrently created object.
         if (request.Object is not { } record)
         {
-            return ObjectVersions.Missing(request, isMarkerRefused: true);
+            return ObjectVersions.Missing(request, rejectDeleteMarker: true);
         }
 
         var outcome = await metadata.ExecuteAsync(

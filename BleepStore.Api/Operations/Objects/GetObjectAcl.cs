@@ -17,7 +17,7 @@ internal sealed class GetObjectAcl(IMetadataStore metadata) : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("AccessControlPolicy"),
         Errors = [S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion],
-        Demands = request => [Demand.OnObjectVersion("s3:GetObjectAcl", "s3:GetObjectVersionAcl", AclPermission.ReadAcp, request)],
+        Requirements = request => [AccessRequirement.OnObjectVersion("s3:GetObjectAcl", "s3:GetObjectVersionAcl", AclPermission.ReadAcp, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -27,8 +27,8 @@ internal sealed class GetObjectAcl(IMetadataStore metadata) : IS3Operation
             return ObjectVersions.Missing(request);
         }
 
-        var acl = AclLimits.InForce(request.Bucket, record.Acl);
+        var acl = AclRestrictions.GetEffectiveAcl(request.Bucket, record.Acl);
         var names = await AclXml.FindNamesAsync(metadata, acl, cancellationToken);
-        return S3Response.OfXml(writer => AclXml.Write(writer, acl, names)).WithVersion(request.Bucket, record);
+        return S3Response.FromXml(writer => AclXml.Write(writer, acl, names)).WithVersion(request.Bucket, record);
     }
 }

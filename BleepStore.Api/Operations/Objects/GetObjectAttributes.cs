@@ -24,21 +24,21 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
         Summary = "Returns the requested attributes of an object and its parts.",
         Query = ["attributes"],
         OptionalQuery = ["versionId"],
-        OptionalHeaders = [AttributesHeader, MaxPartsHeader, MarkerHeader, .. EncryptionHeaders.OfCustomerKey, "x-amz-expected-bucket-owner"],
+        OptionalHeaders = [AttributesHeader, MaxPartsHeader, MarkerHeader, .. EncryptionHeaders.CustomerKeyHeaders, "x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("GetObjectAttributesResponse"),
         Errors = [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion],
-        Demands = request =>
+        Requirements = request =>
         [
-            Demand.OnObjectVersion("s3:GetObject", "s3:GetObjectVersion", AclPermission.Read, request),
-            Demand.OnObjectVersion("s3:GetObjectAttributes", "s3:GetObjectVersionAttributes", AclPermission.Read, request),
+            AccessRequirement.OnObjectVersion("s3:GetObject", "s3:GetObjectVersion", AclPermission.Read, request),
+            AccessRequirement.OnObjectVersion("s3:GetObjectAttributes", "s3:GetObjectVersionAttributes", AclPermission.Read, request),
         ],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var wanted = ReadAttributes(request);
+        var requested = ReadAttributes(request);
         // AWS ignores a malformed limit.
-        var limit = S3Number.TryParse(request.Header(MaxPartsHeader), out int asked) ? Math.Min(asked, S3Limits.MaxListKeys) : S3Limits.MaxListKeys;
+        var limit = S3Number.TryParse(request.Header(MaxPartsHeader), out int requestedLimit) ? Math.Min(requestedLimit, S3Limits.MaxListKeys) : S3Limits.MaxListKeys;
         var marker = ReadNumber(request, MarkerHeader, absent: 0);
         if (request.Object is not { } record)
         {
@@ -47,19 +47,19 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
 
         await encryptions.ForReadAsync(request, record, cancellationToken);
 
-        var page = wanted.Contains("ObjectParts") && record.UploadId is not null
+        var page = requested.Contains("ObjectParts") && record.UploadId is not null
             ? await parts.ListAsync(record.UploadId, marker, limit + 1, cancellationToken)
             : [];
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("GetObjectAttributesResponse");
-            if (wanted.Contains("ETag"))
+            if (requested.Contains("ETag"))
             {
                 // Unlike other responses, this one does not quote the ETag.
                 writer.Element("ETag", record.ETag);
             }
 
-            if (wanted.Contains("Checksum") && record.Checksum is { } checksum)
+            if (requested.Contains("Checksum") && record.Checksum is { } checksum)
             {
                 writer.Start("Checksum");
                 // Omit the part count suffix that other responses append to composite checksums.
@@ -68,17 +68,17 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
                 writer.End();
             }
 
-            if (wanted.Contains("ObjectParts") && record.PartCount > 0)
+            if (requested.Contains("ObjectParts") && record.PartCount > 0)
             {
                 WriteParts(writer, record, marker, limit, page);
             }
 
-            if (wanted.Contains("StorageClass"))
+            if (requested.Contains("StorageClass"))
             {
                 writer.Element("StorageClass", record.StorageClass);
             }
 
-            if (wanted.Contains("ObjectSize"))
+            if (requested.Contains("ObjectSize"))
             {
                 writer.Element("ObjectSize", record.Size);
             }
@@ -121,7 +121,7 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
         var names = (request.Header(AttributesHeader) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (names.Length == 0)
         {
-            throw new S3Exception(S3Errors.InvalidRequest.Because(
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
                 "The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty"));
         }
 

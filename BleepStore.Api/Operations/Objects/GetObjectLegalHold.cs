@@ -17,12 +17,12 @@ internal sealed class GetObjectLegalHold : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("LegalHold"),
         Errors = LockedVersion.Errors.Add(S3Errors.NoSuchObjectLockConfiguration),
-        Demands = request => [LockedVersion.Demand("s3:GetObjectLegalHold", request)],
+        Requirements = request => [LockedVersion.GetRequirement("s3:GetObjectLegalHold", request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(LockedVersion.Refusal(request)
+        => ValueTask.FromResult(LockedVersion.Validate(request)
             ?? (request.Object is { Lock: { LegalHold: not LegalHold.Unset } locked }
-                ? S3Response.OfXml(writer => LockXml.WriteLegalHold(writer, locked))
+                ? S3Response.FromXml(writer => LockXml.WriteLegalHold(writer, locked))
                 : S3Errors.NoSuchObjectLockConfiguration));
 }

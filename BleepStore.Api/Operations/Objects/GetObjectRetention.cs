@@ -17,12 +17,12 @@ internal sealed class GetObjectRetention : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("Retention"),
         Errors = LockedVersion.Errors.Add(S3Errors.NoSuchObjectLockConfiguration),
-        Demands = request => [LockedVersion.Demand("s3:GetObjectRetention", request)],
+        Requirements = request => [LockedVersion.GetRequirement("s3:GetObjectRetention", request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(LockedVersion.Refusal(request)
+        => ValueTask.FromResult(LockedVersion.Validate(request)
             ?? (request.Object is { Lock: { Mode: not RetentionMode.None } locked }
-                ? S3Response.OfXml(writer => LockXml.WriteRetention(writer, locked))
+                ? S3Response.FromXml(writer => LockXml.WriteRetention(writer, locked))
                 : S3Errors.NoSuchObjectLockConfiguration));
 }

@@ -15,15 +15,15 @@ internal sealed class GetObjectTagging : IS3Operation
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("Tagging"),
         Errors = [S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion],
-        Demands = request => [Demand(request)],
+        Requirements = request => [GetRequirement(request)],
     };
 
     /// <summary>The permission required to read the tags of the requested object or version.</summary>
-    public static Demand Demand(IncomingRequest request)
-        => Requests.Demand.OnObjectVersion("s3:GetObjectTagging", "s3:GetObjectVersionTagging", permission: null, request);
+    public static AccessRequirement GetRequirement(IncomingRequest request)
+        => Requests.AccessRequirement.OnObjectVersion("s3:GetObjectTagging", "s3:GetObjectVersionTagging", permission: null, request);
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(request.Object is { } record
-            ? S3Response.OfXml(writer => Tags.Write(writer, record.Tags)).WithVersion(request.Bucket, record)
-            : ObjectVersions.Missing(request, isMarkerRefused: true));
+            ? S3Response.FromXml(writer => Tags.Write(writer, record.Tags)).WithVersion(request.Bucket, record)
+            : ObjectVersions.Missing(request, rejectDeleteMarker: true));
 }

@@ -44,7 +44,7 @@ internal static class ObjectHeaders
 
     /// <summary>Rejects headers for unsupported features.</summary>
     /// <exception cref="S3Exception">NotImplemented.</exception>
-    public static void RefuseUnsupported(S3Request request)
+    public static void RejectUnsupported(S3Request request)
     {
         foreach (var name in NotImplemented)
         {
@@ -107,7 +107,7 @@ internal static class ObjectHeaders
             .With("x-amz-storage-class", record.StorageClass == "STANDARD" ? null : record.StorageClass);
         foreach (var (name, value) in record.UserMetadata)
         {
-            response.WithEmptyToo(MetadataPrefix + name, EncodedWords.Encode(value));
+            response.WithAllowEmpty(MetadataPrefix + name, EncodedWords.Encode(value));
         }
 
         if (request.Query["versionId"] is null)

@@ -21,8 +21,8 @@ internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operat
             S3Errors.InvalidPolicyDocument, S3Errors.InvalidStorageClass, S3Errors.KeyTooLongError, S3Errors.MalformedPOSTRequest, S3Errors.MalformedXML,
             S3Errors.MaxPostPreDataLengthExceededError, S3Errors.MetadataTooLarge, S3Errors.MissingContentLength, S3Errors.NoSuchBucket, S3Errors.PreconditionFailed,
         ],
-        Demands = PutObject.Definition.Demands,
-        HeaderActions = HeaderAction.OfNewObject,
+        Requirements = PutObject.Definition.Requirements,
+        HeaderActions = HeaderAction.ForNewObject,
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -54,14 +54,14 @@ internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operat
 
         if (Redirect(request, eTag) is { } redirect)
         {
-            return S3Response.SeeOther().WithAll(stored).With("Location", redirect);
+            return S3Response.SeeOther().WithHeadersFrom(stored).With("Location", redirect);
         }
 
-        return Answer(request, location, eTag).WithAll(stored).With("Location", location);
+        return CreateResponse(request, location, eTag).WithHeadersFrom(stored).With("Location", location);
     }
 
     /// <summary>Builds the response selected by <c>success_action_status</c>. Unrecognized values produce 204.</summary>
-    private static S3Response Answer(S3Request request, string location, string eTag) => request.Header("success_action_status") switch
+    private static S3Response CreateResponse(S3Request request, string location, string eTag) => request.Header("success_action_status") switch
     {
         "200" => S3Response.Ok(),
         "201" => S3Response.Created(writer =>

@@ -21,7 +21,7 @@ internal sealed class PutObject(
     public static S3OperationDefinition Definition { get; } = new("PutObject", "PUT", S3Resource.Object)
     {
         Summary = "Uploads an object atomically.",
-        OptionalHeaders = [.. ObjectHeaders.Stored, .. ObjectHeaders.Integrity, .. EncryptionHeaders.OfWrite, "If-Match", "If-None-Match"],
+        OptionalHeaders = [.. ObjectHeaders.Stored, .. ObjectHeaders.Integrity, .. EncryptionHeaders.WriteHeaders, "If-Match", "If-None-Match"],
         RequestBody = S3Body.Bytes,
         Event = EventTypes.ObjectCreated,
         Notification = "s3:ObjectCreated:Put",
@@ -32,8 +32,8 @@ internal sealed class PutObject(
             S3Errors.KMSNotFoundException, S3Errors.MetadataTooLarge, S3Errors.MissingContentLength, S3Errors.NoSuchBucket, S3Errors.PreconditionFailed,
             S3Errors.XAmzContentSHA256Mismatch,
         ],
-        Demands = request => LockHeaders.Demands(request, Demand.OnKey("s3:PutObject", AclPermission.Write, request)),
-        HeaderActions = HeaderAction.OfNewObject,
+        Requirements = request => LockHeaders.GetRequirements(request, AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)),
+        HeaderActions = HeaderAction.ForNewObject,
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -42,7 +42,7 @@ internal sealed class PutObject(
     /// <summary>Stores the body under the requested key and returns a response describing the new object.</summary>
     public async ValueTask<S3Response> StoreAsync(S3Request request, BodyRequirements requirements, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var condition = WriteConditions.Read(request);
         var draft = new ObjectRecord
         {
@@ -53,27 +53,27 @@ internal sealed class PutObject(
             StorageClass = ObjectHeaders.ReadStorageClass(request),
             WebsiteRedirect = WebsiteRedirectLocation.Read(request),
             Lock = LockHeaders.Read(request, time.GetUtcNow()),
-            Acl = AclLimits.OfNewObject(request, await acls.FromHeadersAsync(request, request.CallerId, request.Bucket.OwnerId, cancellationToken)),
+            Acl = AclRestrictions.ForNewObject(request, await acls.FromHeadersAsync(request, request.CallerId, request.Bucket.OwnerId, cancellationToken)),
         };
         var encryption = await encryptions.ForWriteAsync(request, cancellationToken);
-        using var body = request.OpenBody(requirements with { IntegrityMustBeSent = LockHeaders.AreSent(request) });
+        using var body = request.OpenBody(requirements with { RequiresChecksum = LockHeaders.ArePresent(request) });
         if (condition != Commands.WriteCondition.None)
         {
             // The condition may refer to a write that was acknowledged but is still queued.
-            await writes.SettleAsync(cancellationToken);
+            await writes.WaitForPendingAsync(cancellationToken);
         }
 
-        if (await RetryIdentities.RefusalAsync(metadata, request, condition, time, cancellationToken) is { } refusal)
+        if (await RetryIdentities.CheckPreconditionAsync(metadata, request, condition, time, cancellationToken) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
-        var content = await blobs.WriteAsync(request.Bucket.Name, request.Key, body.Content, body.AnnouncedBytes, isPart: false, encryption?.Key, cancellationToken);
+        var content = await blobs.WriteAsync(request.Bucket.Name, request.Key, body.Content, body.DeclaredLength, isPart: false, encryption?.Key, cancellationToken);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)Wire.Checksums.ChecksumType.FullObject, body.Checksum.Value);
         var record = draft with
         {
             Size = body.LengthBytes,
-            ETag = encryption?.Key.ETagOf(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
+            ETag = encryption?.Key.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
             Checksum = checksum,
             Segments = content.Segments,
             Encryption = encryption?.Record,
@@ -82,17 +82,17 @@ internal sealed class PutObject(
             new Commands.PutObject
             {
                 Event = request.Event,
-                Time = OriginalTime.Of(request, time),
+                Time = OriginalTime.Resolve(request, time),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 Object = record,
                 InlineBody = content.InlineBody,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 Condition = condition,
-                Retry = RetryIdentities.Of(request, condition)?.WithPayload(body.Md5),
+                Retry = RetryIdentities.FromRequest(request, condition)?.WithPayload(body.Md5),
             },
             content,
-            mayFollow: request.Definition == Definition,
+            canDefer: request.Definition == Definition,
             cancellationToken);
         if (taskId is not null)
         {
@@ -100,7 +100,7 @@ internal sealed class PutObject(
         }
 
         return OutcomeErrors.Map(outcome, request) is { } error
-            ? WriteConditions.Name(error, condition)
+            ? WriteConditions.WithCondition(error, condition)
             : S3Response.Ok().With("ETag", S3Xml.Quote(record.ETag)).WithWritten(outcome).WithChecksum(checksum, partCount: 0).WithNewEncryption(encryption)
                 .WithExpiration(request.Bucket, record, outcome.LastModified);
     }

@@ -28,14 +28,14 @@ internal sealed class PutObjectAcl(IMetadataStore metadata, AclReader acls, Time
             S3Errors.AccessControlListNotSupported, S3Errors.MalformedACLError, S3Errors.MethodNotAllowed, S3Errors.MissingSecurityHeader, S3Errors.NoSuchBucket, S3Errors.NoSuchKey,
             S3Errors.NoSuchVersion, S3Errors.OperationAborted, S3Errors.UnexpectedContent, S3Errors.UnresolvableGrantByEmailAddress,
         ],
-        Demands = request => [Demand.OnObjectVersion("s3:PutObjectAcl", "s3:PutObjectVersionAcl", AclPermission.WriteAcp, request)],
+        Requirements = request => [AccessRequirement.OnObjectVersion("s3:PutObjectAcl", "s3:PutObjectVersionAcl", AclPermission.WriteAcp, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         if (request.Object is not { } record)
         {
-            return ObjectVersions.Missing(request, isMarkerRefused: true);
+            return ObjectVersions.Missing(request, rejectDeleteMarker: true);
         }
 
         var outcome = await metadata.ExecuteAsync(

@@ -19,20 +19,20 @@ internal sealed class PutObjectLegalHold(IMetadataStore metadata, TimeProvider t
         RequestBody = S3Body.Xml("LegalHold"),
         Errors = LockedVersion.Errors.AddRange(S3Errors.MalformedXML),
         HasConditionsOnDocument = true,
-        Demands = request => [LockedVersion.Demand("s3:PutObjectLegalHold", request)],
+        Requirements = request => [LockedVersion.GetRequirement("s3:PutObjectLegalHold", request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var document = await request.ReadDocumentAsync(cancellationToken, integrityMustBeSent: true);
+        var document = await request.ReadDocumentAsync(cancellationToken, requireChecksum: true);
         if (document.IsEmpty)
         {
             return S3Errors.MalformedXML;
         }
 
-        if (LockedVersion.Refusal(request) is { } refusal)
+        if (LockedVersion.Validate(request) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         var outcome = await metadata.ExecuteAsync(

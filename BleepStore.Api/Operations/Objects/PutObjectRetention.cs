@@ -19,15 +19,15 @@ internal sealed class PutObjectRetention(IMetadataStore metadata, TimeProvider t
         RequestBody = S3Body.Xml("Retention"),
         Errors = LockedVersion.Errors.AddRange(S3Errors.AccessDenied, S3Errors.MalformedXML),
         HasConditionsOnDocument = true,
-        Demands = request => GovernanceBypass.Demands(request, LockedVersion.Demand("s3:PutObjectRetention", request)),
+        Requirements = request => GovernanceBypass.GetRequirements(request, LockedVersion.GetRequirement("s3:PutObjectRetention", request)),
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var document = await request.ReadDocumentAsync(cancellationToken, integrityMustBeSent: true);
-        if (LockedVersion.Refusal(request) is { } refusal)
+        var document = await request.ReadDocumentAsync(cancellationToken, requireChecksum: true);
+        if (LockedVersion.Validate(request) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         var now = time.GetUtcNow();
@@ -42,7 +42,7 @@ internal sealed class PutObjectRetention(IMetadataStore metadata, TimeProvider t
                 VersionId = request.Object?.VersionId,
                 Mode = mode,
                 RetainUntil = until,
-                BypassesGovernance = GovernanceBypass.IsGiven(request),
+                BypassesGovernance = GovernanceBypass.Applies(request),
             },
             cancellationToken);
         return OutcomeErrors.Map(outcome, request) is { } error ? error : S3Response.Ok();

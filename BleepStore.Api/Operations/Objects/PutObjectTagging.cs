@@ -18,7 +18,7 @@ internal sealed class PutObjectTagging(IMetadataStore metadata, TimeProvider tim
         RequestBody = S3Body.Xml("Tagging"),
         Notification = "s3:ObjectTagging:Put",
         Errors = [S3Errors.BadRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MethodNotAllowed, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.OperationAborted],
-        Demands = request => [Demand.OnObjectVersion("s3:PutObjectTagging", "s3:PutObjectVersionTagging", permission: null, request)],
+        Requirements = request => [AccessRequirement.OnObjectVersion("s3:PutObjectTagging", "s3:PutObjectVersionTagging", permission: null, request)],
         HasConditionsOnDocument = true,
     };
 
@@ -27,7 +27,7 @@ internal sealed class PutObjectTagging(IMetadataStore metadata, TimeProvider tim
         // A caller with only list permission is authorized if the key is missing. Stop here so that it cannot modify a concurrently created object.
         if (request.Object is not { } record)
         {
-            return ObjectVersions.Missing(request, isMarkerRefused: true);
+            return ObjectVersions.Missing(request, rejectDeleteMarker: true);
         }
 
         var document = await request.ReadDocumentAsync(cancellationToken);

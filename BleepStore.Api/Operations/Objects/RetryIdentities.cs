@@ -24,7 +24,7 @@ internal sealed class RetryIdentities
     }
 
     /// <summary>The identity of a conditional write with an invocation id; null for all other requests.</summary>
-    public static RetryIdentities? Of(S3Request request, WriteCondition condition)
+    public static RetryIdentities? FromRequest(S3Request request, WriteCondition condition)
         => condition != WriteCondition.None && request.Header("amz-sdk-invocation-id") is { } invocation && request.Caller is Caller.Account account
             ? new RetryIdentities(
                 SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', account.AccessKey, request.Definition.Name, request.Bucket.BucketId, request.Key, invocation))),
@@ -35,7 +35,7 @@ internal sealed class RetryIdentities
     /// Checks the precondition before data is transferred. Returns an error, or null to proceed. A retry of a committed write proceeds so that its
     /// payload can be compared with the original.
     /// </summary>
-    public static async ValueTask<S3Error?> RefusalAsync(
+    public static async ValueTask<S3Error?> CheckPreconditionAsync(
         IMetadataStore metadata, S3Request request, WriteCondition condition, TimeProvider time, CancellationToken cancellationToken)
     {
         if (condition == WriteCondition.None)
@@ -44,10 +44,10 @@ internal sealed class RetryIdentities
         }
 
         var current = await metadata.FindObjectAsync(request.Bucket.BucketId, request.Key, cancellationToken);
-        return WriteConditions.Refusal(condition, current, request.Key) is not { } refusal ? null
-            : Of(request, condition) is { } identity
+        return WriteConditions.Evaluate(condition, current, request.Key) is not { } rejection ? null
+            : FromRequest(request, condition) is { } identity
                 && await metadata.ExecuteAsync(new RecallOperation { Time = time.GetUtcNow(), Id = identity._id }, cancellationToken) ? null
-            : refusal;
+            : rejection;
     }
 
     /// <summary>Adds the payload digest so that a request with different content is not treated as a retry.</summary>

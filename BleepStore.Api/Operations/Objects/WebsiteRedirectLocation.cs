@@ -26,6 +26,6 @@ internal static class WebsiteRedirectLocation
 
         return location.Length <= MaxLength
             ? location
-            : throw new S3Exception(S3Errors.InvalidRedirectLocation.Because("The length of website redirect location cannot exceed 2,048 characters."));
+            : throw new S3Exception(S3Errors.InvalidRedirectLocation.WithMessage("The length of website redirect location cannot exceed 2,048 characters."));
     }
 }

@@ -23,7 +23,7 @@ internal sealed class OpenApiDocument(ImmutableArray<S3OperationDefinition> oper
     private readonly Lazy<byte[]> _components = new(() => Render(WriteComponents));
 
     /// <summary>Creates a document covering all implemented operations.</summary>
-    public static OpenApiDocument OfAllOperations() => new([.. S3Operations.All.Select(route => route.Definition)]);
+    public static OpenApiDocument ForAllOperations() => new([.. S3Operations.All.Select(route => route.Definition)]);
 
     /// <summary>Writes the document with the specified server URL.</summary>
     public void Write(IBufferWriter<byte> output, string serverUrl)

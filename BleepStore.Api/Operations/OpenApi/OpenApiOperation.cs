@@ -98,12 +98,12 @@ internal static class OpenApiOperation
         if (equals >= 0)
         {
             var name = condition[..equals];
-            var meaning = ParameterCatalog.FindQuery(name) ?? new ParameterMeaning("");
-            WriteParameter(json, name, "query", isRequired: true, meaning with { Values = [condition[(equals + 1)..]] });
+            var parameter = ParameterCatalog.FindQuery(name) ?? new ParameterDescription("");
+            WriteParameter(json, name, "query", isRequired: true, parameter with { Values = [condition[(equals + 1)..]] });
         }
-        else if (ParameterCatalog.FindQuery(condition) is { } meaning)
+        else if (ParameterCatalog.FindQuery(condition) is { } parameter)
         {
-            WriteParameter(json, condition, "query", isRequired: true, meaning);
+            WriteParameter(json, condition, "query", isRequired: true, parameter);
         }
         else
         {
@@ -112,14 +112,14 @@ internal static class OpenApiOperation
         }
     }
 
-    private static void WriteParameter(Utf8JsonWriter json, string name, string location, bool isRequired, ParameterMeaning? meaning)
+    private static void WriteParameter(Utf8JsonWriter json, string name, string location, bool isRequired, ParameterDescription? parameter)
     {
         json.WriteStartObject();
         json.WriteString("name", name);
         json.WriteString("in", location);
-        if (!string.IsNullOrEmpty(meaning?.Description))
+        if (!string.IsNullOrEmpty(parameter?.Description))
         {
-            json.WriteString("description", meaning.Description);
+            json.WriteString("description", parameter.Description);
         }
 
         if (isRequired)
@@ -127,19 +127,19 @@ internal static class OpenApiOperation
             json.WriteBoolean("required", value: true);
         }
 
-        if (meaning?.Values is [""])
+        if (parameter?.Values is [""])
         {
             json.WriteBoolean("allowEmptyValue", value: true);
         }
 
         json.WriteStartObject("schema");
-        json.WriteString("type", meaning?.Type ?? "string");
-        if (meaning?.Format is { } format)
+        json.WriteString("type", parameter?.Type ?? "string");
+        if (parameter?.Format is { } format)
         {
             json.WriteString("format", format);
         }
 
-        if (meaning?.Values is { Length: > 0 } values)
+        if (parameter?.Values is { Length: > 0 } values)
         {
             json.WriteStartArray("enum");
             foreach (var value in values)

@@ -8,7 +8,7 @@ namespace BleepStore.Api.Operations.OpenApi;
 /// <param name="Type">JSON Schema type.</param>
 /// <param name="Format">JSON Schema format; null for none.</param>
 /// <param name="Values">The only values allowed; empty for any.</param>
-internal sealed record ParameterMeaning(string Description, string Type = "string", string? Format = null, params string[] Values);
+internal sealed record ParameterDescription(string Description, string Type = "string", string? Format = null, params string[] Values);
 
 /// <summary>Descriptions of the query parameters and headers shared by S3 operations.</summary>
 internal static class ParameterCatalog
@@ -16,7 +16,7 @@ internal static class ParameterCatalog
     private const string HttpDate = "RFC 1123 date.";
     private static readonly string[] ChecksumNames = [.. ChecksumAlgorithms.All.Select(info => info.Name)];
 
-    private static readonly FrozenDictionary<string, ParameterMeaning> Query = new Dictionary<string, ParameterMeaning>(StringComparer.Ordinal)
+    private static readonly FrozenDictionary<string, ParameterDescription> Query = new Dictionary<string, ParameterDescription>(StringComparer.Ordinal)
     {
         ["bucket-region"] = new("List only buckets in this region."),
         ["continuation-token"] = new("The continuation token returned with the previous page."),
@@ -46,7 +46,7 @@ internal static class ParameterCatalog
         ["version-id-marker"] = new("List versions older than this version. Requires key-marker."),
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
-    private static readonly FrozenDictionary<string, ParameterMeaning> Headers = new Dictionary<string, ParameterMeaning>(StringComparer.OrdinalIgnoreCase)
+    private static readonly FrozenDictionary<string, ParameterDescription> Headers = new Dictionary<string, ParameterDescription>(StringComparer.OrdinalIgnoreCase)
     {
         ["Cache-Control"] = new("Stored with the object and returned on reads."),
         ["Content-Disposition"] = new("Stored with the object and returned on reads."),
@@ -106,7 +106,7 @@ internal static class ParameterCatalog
         ["x-amz-trailer"] = new("Name of the checksum that follows the body as a trailer."),
     }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
-    public static ParameterMeaning? FindQuery(string name) => Query.GetValueOrDefault(name);
+    public static ParameterDescription? FindQuery(string name) => Query.GetValueOrDefault(name);
 
-    public static ParameterMeaning? FindHeader(string name) => Headers.GetValueOrDefault(name);
+    public static ParameterDescription? FindHeader(string name) => Headers.GetValueOrDefault(name);
 }

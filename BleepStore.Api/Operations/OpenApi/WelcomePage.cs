@@ -10,14 +10,14 @@ internal static class WelcomePage
     public const string StylePath = "/docs/welcome.css";
 
     // Java's built-in HTTP client accepts text/html by default. This part of its Accept header distinguishes it from browsers.
-    private const string AcceptOfJava = "*; q=.2";
+    private const string JavaAcceptMarker = "*; q=.2";
 
     /// <summary>Checks whether the request is a browser navigation.</summary>
-    public static bool IsAskedFor(HttpRequest request)
+    public static bool IsBrowserNavigation(HttpRequest request)
     {
         var accept = request.Headers.Accept.ToString();
         return accept.Contains("text/html", StringComparison.OrdinalIgnoreCase)
-            && !accept.Contains(AcceptOfJava, StringComparison.Ordinal)
+            && !accept.Contains(JavaAcceptMarker, StringComparison.Ordinal)
             && request.Headers[HeaderNames.Origin].Count == 0
             && request.Headers["Sec-Fetch-Mode"].ToString() is "" or "navigate";
     }
@@ -31,8 +31,8 @@ internal static class WelcomePage
         var open = console is null ? "" : $"""<p><a class="open" href="{HtmlEncoder.Default.Encode(console)}">Open the console</a></p>""";
         var host = request.Headers.Host.ToString();
         // The host appears in a shell command, so allow only safe characters.
-        var isPlain = host.Length > 0 && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or ':' or '[' or ']');
-        var endpoint = HtmlEncoder.Default.Encode(isPlain ? $"{request.Scheme}://{host}" : "http://127.0.0.1:9000");
+        var isShellSafe = host.Length > 0 && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or ':' or '[' or ']');
+        var endpoint = HtmlEncoder.Default.Encode(isShellSafe ? $"{request.Scheme}://{host}" : "http://127.0.0.1:9000");
         return $$"""
             <!DOCTYPE html>
             <html lang="en">

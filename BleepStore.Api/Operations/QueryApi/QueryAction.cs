@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi;
 
 /// <summary>Handles an IAM or STS request.</summary>
-internal delegate ValueTask<QueryAnswer> QueryHandler(QueryRequest request, CancellationToken cancellationToken);
+internal delegate ValueTask<QueryResponse> QueryHandler(QueryRequest request, CancellationToken cancellationToken);
 
 /// <summary>Defines an IAM or STS action.</summary>
 /// <param name="Service">IAM or STS.</param>
@@ -42,11 +42,11 @@ internal interface IQueryActions
 }
 
 /// <summary>An action's response: either an error or a callback that writes the result.</summary>
-internal sealed record QueryAnswer(QueryError? Error, Action<S3XmlWriter>? Result)
+internal sealed record QueryResponse(QueryError? Error, Action<S3XmlWriter>? Result)
 {
-    public static readonly QueryAnswer Done = new(null, null);
+    public static readonly QueryResponse Success = new(null, null);
 
-    public static QueryAnswer Of(Action<S3XmlWriter> result) => new(null, result);
+    public static QueryResponse FromXml(Action<S3XmlWriter> result) => new(null, result);
 
-    public static implicit operator QueryAnswer(QueryError error) => new(error, null);
+    public static implicit operator QueryResponse(QueryError error) => new(error, null);
 }

@@ -13,7 +13,7 @@ namespace BleepStore.Api.Operations.QueryApi;
 internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicies policies, TimeProvider time)
 {
     /// <summary>Returns an error if the action is denied, or null if it is allowed.</summary>
-    public async ValueTask<QueryError?> FindRefusalAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
+    public async ValueTask<QueryError?> AuthorizeAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
     {
         if (!action.NeedsPermission)
         {
@@ -27,33 +27,33 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
         }
 
         var name = $"{action.Service.Name}:{action.Name}";
-        var resource = await ResourceOfAsync(request, action, cancellationToken);
-        if (await RefuseAsync(request, name, resource, cancellationToken) is { } refusal)
+        var resource = await GetResourceArnAsync(request, action, cancellationToken);
+        if (await CheckPermissionAsync(request, name, resource, cancellationToken) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         if (action.TagAction is { } tagging && request.Members("Tags").Any()
-            && await RefuseAsync(request, $"{action.Service.Name}:{tagging}", resource, cancellationToken) is { } noTags)
+            && await CheckPermissionAsync(request, $"{action.Service.Name}:{tagging}", resource, cancellationToken) is { } taggingError)
         {
-            return noTags;
+            return taggingError;
         }
 
-        return await NewResourceOfAsync(request, action, cancellationToken) is { } renamed && renamed != resource
-            ? await RefuseAsync(request, name, renamed, cancellationToken)
+        return await FindRenamedArnAsync(request, action, cancellationToken) is { } renamed && renamed != resource
+            ? await CheckPermissionAsync(request, name, renamed, cancellationToken)
             : null;
     }
 
-    private async ValueTask<QueryError?> RefuseAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
-        => await MayAsync(request, action, resource, cancellationToken)
+    private async ValueTask<QueryError?> CheckPermissionAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
+        => await IsAllowedAsync(request, action, resource, cancellationToken)
             ? null
-            : QueryErrors.AccessDenied.Because(
+            : QueryErrors.AccessDenied.WithMessage(
                 $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {resource} because no identity-based policy allows the {action} action");
 
     // Returns the ARN after a rename or path change. The caller also needs permission for that ARN.
-    private async ValueTask<string?> NewResourceOfAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
+    private async ValueTask<string?> FindRenamedArnAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
     {
-        if (request.Caller.HasAccountRights || action is not { NewName: { } parameter, Kind: { } kind } || request.Find(action.Parameter) is not { } name)
+        if (request.Caller.HasFullAccountAccess || action is not { NewName: { } parameter, Kind: { } kind } || request.Find(action.Parameter) is not { } name)
         {
             return null;
         }
@@ -64,20 +64,20 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
     }
 
     /// <summary>Checks whether the caller's identity policies allow an action.</summary>
-    public async ValueTask<bool> MayAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
-        => await DecideAsync(request, action, resource, cancellationToken) == PolicyDecision.Allow;
+    public async ValueTask<bool> IsAllowedAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
+        => await EvaluateAsync(request, action, resource, cancellationToken) == PolicyDecision.Allow;
 
     /// <summary>Evaluates the caller's identity policies for an action.</summary>
-    public async ValueTask<PolicyDecision> DecideAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
-        => request.Caller.HasAccountRights
+    public async ValueTask<PolicyDecision> EvaluateAsync(QueryRequest request, string action, string resource, CancellationToken cancellationToken)
+        => request.Caller.HasFullAccountAccess
             ? PolicyDecision.Allow
-            : (await policies.FindAsync(request.Caller, cancellationToken)).Decide(QuestionOf(request, action, resource));
+            : (await policies.FindAsync(request.Caller, cancellationToken)).Decide(CreatePolicyRequest(request, action, resource));
 
     /// <summary>Builds the policy evaluation input for a request.</summary>
-    public PolicyQuestion QuestionOf(QueryRequest request, string action, string resource)
+    public PolicyRequest CreatePolicyRequest(QueryRequest request, string action, string resource)
         => new(action, resource, PolicyCallers.Of(request.Caller), new QueryConditionKeys(request, time));
 
-    private async ValueTask<string> ResourceOfAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
+    private async ValueTask<string> GetResourceArnAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
     {
         if (action.Kind is not { } kind)
         {

@@ -12,8 +12,8 @@ namespace BleepStore.Api.Operations.QueryApi;
 /// <param name="incoming">The underlying HTTP request.</param>
 internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest incoming)
 {
-    private const int DefaultPage = 100;
-    private const int MaxPage = 1000;
+    private const int DefaultPageSize = 100;
+    private const int MaxPageSize = 1000;
     private const int MaxTagKey = 128;
     private const int MaxTagValue = 256;
 
@@ -51,7 +51,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
 
         return IamNames.IsName(name, maxLength)
             ? name
-            : throw new QueryException(QueryErrors.ValidationError.Because(
+            : throw new QueryException(QueryErrors.ValidationError.WithMessage(
                 $"The specified value for {LowerFirst(parameter)} is invalid. It must contain only alphanumeric characters and/or the following: +=,.@_-"));
     }
 
@@ -66,7 +66,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
         var path = Find(parameter);
         return path is null ? fallback
             : IamNames.IsPath(path) ? path
-            : throw new QueryException(QueryErrors.ValidationError.Because(
+            : throw new QueryException(QueryErrors.ValidationError.WithMessage(
                 $"The specified value for {LowerFirst(parameter)} is invalid. It must begin and end with / and contain only alphanumeric characters and/or / characters."));
     }
 
@@ -90,7 +90,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
 
         if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
         {
-            throw new QueryException(QueryErrors.MalformedInput.Because($"The value of {parameter} must be a number."));
+            throw new QueryException(QueryErrors.MalformedInput.WithMessage($"The value of {parameter} must be a number."));
         }
 
         return number < min ? throw Invalid(parameter, text, $"Member must have value greater than or equal to {min}")
@@ -99,7 +99,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     }
 
     /// <summary>The requested page size.</summary>
-    public int MaxItems => FindNumber("MaxItems", 1, MaxPage) ?? DefaultPage;
+    public int MaxItems => FindNumber("MaxItems", 1, MaxPageSize) ?? DefaultPageSize;
 
     /// <summary>The elements of a list of maps: <c>Tags.member.1.Key</c>, <c>Tags.member.1.Value</c> …</summary>
     public IEnumerable<Func<string, string?>> Members(string list)
@@ -117,7 +117,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     }
 
     /// <summary>Reads a string list, such as <c>TagKeys.member.1</c>, <c>TagKeys.member.2</c>.</summary>
-    public IEnumerable<string> Texts(string list)
+    public IEnumerable<string> GetStrings(string list)
     {
         for (var number = 1; form[string.Create(CultureInfo.InvariantCulture, $"{list}.member.{number}")] is { } text; number++)
         {
@@ -139,12 +139,12 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
 
             if (key.StartsWith("aws:", StringComparison.OrdinalIgnoreCase))
             {
-                throw new QueryException(QueryErrors.InvalidInput.Because("Tag keys beginning with aws: are reserved for system use."));
+                throw new QueryException(QueryErrors.InvalidInput.WithMessage("Tag keys beginning with aws: are reserved for system use."));
             }
 
             if (tags.Any(tag => tag.Key.Equals(key, StringComparison.OrdinalIgnoreCase)))
             {
-                throw new QueryException(QueryErrors.InvalidInput.Because("Duplicate tag keys found. Please note that Tag keys are case insensitive."));
+                throw new QueryException(QueryErrors.InvalidInput.WithMessage("Duplicate tag keys found. Please note that Tag keys are case insensitive."));
             }
 
             tags.Add(KeyValuePair.Create(key, value));
@@ -158,7 +158,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     /// <exception cref="QueryException">ValidationError: there are too many keys or a key is invalid.</exception>
     public ImmutableArray<string> TagKeys(int maxCount)
     {
-        ImmutableArray<string> keys = [.. Texts("TagKeys")];
+        ImmutableArray<string> keys = [.. GetStrings("TagKeys")];
         if (keys.Length > maxCount)
         {
             throw Invalid("tagKeys", $"{keys.Length} keys", $"Member must have length less than or equal to {maxCount}");
@@ -188,11 +188,11 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     }
 
     /// <summary>Creates the AWS error for a missing parameter.</summary>
-    public static QueryException Missing(string parameter) => new(QueryErrors.ValidationError.Because(
+    public static QueryException Missing(string parameter) => new(QueryErrors.ValidationError.WithMessage(
         $"1 validation error detected: Value null at '{LowerFirst(parameter)}' failed to satisfy constraint: Member must not be null"));
 
     /// <summary>Creates the AWS error for a constraint violation.</summary>
-    public static QueryException Invalid(string parameter, string value, string constraint) => new(QueryErrors.ValidationError.Because(
+    public static QueryException Invalid(string parameter, string value, string constraint) => new(QueryErrors.ValidationError.WithMessage(
         $"1 validation error detected: Value '{value}' at '{LowerFirst(parameter)}' failed to satisfy constraint: {constraint}"));
 
     private static string LowerFirst(string parameter) => char.ToLowerInvariant(parameter[0]) + parameter[1..];

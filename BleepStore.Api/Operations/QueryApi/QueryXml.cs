@@ -7,10 +7,10 @@ namespace BleepStore.Api.Operations.QueryApi;
 /// <summary>Writes the XML response envelope and common elements for IAM and STS.</summary>
 internal static class QueryXml
 {
-    public static void Write(S3XmlWriter document, QueryService service, QueryAction? action, QueryAnswer answer, string requestId)
+    public static void Write(S3XmlWriter document, QueryService service, QueryAction? action, QueryResponse response, string requestId)
     {
         document.StartDocument();
-        if (answer.Error is { } error)
+        if (response.Error is { } error)
         {
             document.StartIn(service.Namespace, "ErrorResponse");
             document.Start("Error");
@@ -28,7 +28,7 @@ internal static class QueryXml
         if (action?.HasResult == true)
         {
             document.Start(name + "Result");
-            answer.Result?.Invoke(document);
+            response.Result?.Invoke(document);
             document.End();
         }
 

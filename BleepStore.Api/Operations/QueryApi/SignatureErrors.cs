@@ -5,15 +5,15 @@ namespace BleepStore.Api.Operations.QueryApi;
 /// <summary>Maps S3 authentication errors to IAM and STS errors, omitting S3's signature diagnostics.</summary>
 internal static class SignatureErrors
 {
-    public static QueryError Of(S3Error error) => error.Code switch
+    public static QueryError ToQueryError(S3Error error) => error.Code switch
     {
         "InvalidAccessKeyId" or "InvalidToken" => QueryErrors.InvalidClientTokenId,
         "ExpiredToken" => QueryErrors.ExpiredToken,
         "SignatureDoesNotMatch" => QueryErrors.SignatureDoesNotMatch,
         "RequestTimeTooSkewed" => QueryErrors.RequestExpired,
-        "AccessDenied" => QueryErrors.AccessDenied.Because(error.Message),
+        "AccessDenied" => QueryErrors.AccessDenied.WithMessage(error.Message),
         "InvalidURI" => QueryErrors.MalformedInput,
-        "IncompleteBody" => QueryErrors.MalformedInput.Because(error.Message),
-        _ => QueryErrors.IncompleteSignature.Because(error.Message),
+        "IncompleteBody" => QueryErrors.MalformedInput.WithMessage(error.Message),
+        _ => QueryErrors.IncompleteSignature.WithMessage(error.Message),
     };
 }

@@ -15,7 +15,7 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
         OptionalQuery = ["prefix", "continuation-token", "max-buckets", "bucket-region"],
         ResponseBody = S3Body.Xml("ListAllMyBucketsResult"),
         Errors = [S3Errors.AccessDenied, S3Errors.InvalidArgument],
-        Demands = _ => [Demand.OnService("s3:ListAllMyBuckets")],
+        Requirements = _ => [AccessRequirement.OnService("s3:ListAllMyBuckets")],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -27,11 +27,11 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
                 "max-buckets", limit.ToString(CultureInfo.InvariantCulture), "Argument max-buckets must be an integer between 1 and 10000");
         }
 
-        if (request.Query["bucket-region"] is { } asked && !asked.Equals(storeRegion.Name, StringComparison.OrdinalIgnoreCase))
+        if (request.Query["bucket-region"] is { } requestedRegion && !requestedRegion.Equals(storeRegion.Name, StringComparison.OrdinalIgnoreCase))
         {
-            return S3Errors.InvalidArgument.With("ArgumentName", "bucket-region").Because(StoreRegion.IsRegion(asked)
+            return S3Errors.InvalidArgument.With("ArgumentName", "bucket-region").WithMessage(StoreRegion.IsRegion(requestedRegion)
                 ? "Requests with bucket-region specified must be made to the corresponding regional endpoint"
-                : $"Argument value {asked} is not a valid AWS Region");
+                : $"Argument value {requestedRegion} is not a valid AWS Region");
         }
 
         var prefix = request.Query["prefix"];
@@ -43,7 +43,7 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
         // As in S3, include BucketRegion only if the request has a pagination or filter parameter.
         var withRegion = Definition.OptionalQuery.Any(parameter => request.Query[parameter] is not null);
         var owner = (await metadata.FindAccountAsync(request.CallerId, cancellationToken))?.DisplayName ?? request.CallerId;
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("ListAllMyBucketsResult");
             writer.Principal("Owner", request.CallerId, owner);

@@ -20,12 +20,12 @@ internal sealed class AbortMultipartUpload(IMetadataStore metadata, Authorizer a
         SuccessStatus = 204,
         Event = EventTypes.MultipartAborted,
         Errors = [S3Errors.NoSuchBucket, S3Errors.NoSuchUpload],
-        Demands = request => [Demand.OnKey("s3:AbortMultipartUpload", AclPermission.Write, request)],
+        Requirements = request => [AccessRequirement.OnKey("s3:AbortMultipartUpload", AclPermission.Write, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         if (await PartParameters.FindUploadAsync(metadata, authorizer, request, cancellationToken) is not { } upload)
         {
             return PartParameters.NoSuchUpload(request);

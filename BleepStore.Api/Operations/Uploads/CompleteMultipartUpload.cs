@@ -17,7 +17,7 @@ namespace BleepStore.Api.Operations.Uploads;
 
 /// <summary>CompleteMultipartUpload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html</summary>
 internal sealed class CompleteMultipartUpload(
-    IMetadataStore metadata, ReaderRegistry readers, EncryptionRules encryptions, LateAnswers late, ICrashPoints crashPoints, TimeProvider time) : IS3Operation
+    IMetadataStore metadata, ReaderRegistry readers, EncryptionRules encryptions, DeferredResponses deferred, ICrashPoints crashPoints, TimeProvider time) : IS3Operation
 {
     private const int PartsPerPage = 1000;
 
@@ -30,7 +30,7 @@ internal sealed class CompleteMultipartUpload(
         [
             "If-Match", "If-None-Match", "x-amz-checksum-type", "x-amz-mp-object-size", "x-amz-expected-bucket-owner",
             .. ChecksumAlgorithms.HeaderNames,
-            .. EncryptionHeaders.OfCustomerKey,
+            .. EncryptionHeaders.CustomerKeyHeaders,
         ],
         RequestBody = S3Body.Xml("CompleteMultipartUpload"),
         ResponseBody = S3Body.Xml("CompleteMultipartUploadResult"),
@@ -41,17 +41,17 @@ internal sealed class CompleteMultipartUpload(
             S3Errors.BadDigest, S3Errors.ConditionalRequestConflict, S3Errors.EntityTooSmall, S3Errors.InvalidPart, S3Errors.InvalidPartOrder, S3Errors.InvalidRequest, S3Errors.MalformedXML,
             S3Errors.NoSuchBucket, S3Errors.NoSuchUpload, S3Errors.PreconditionFailed,
         ],
-        Demands = request => [Demand.OnKey("s3:PutObject", AclPermission.Write, request)],
+        Requirements = request => [AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var condition = WriteConditions.Read(request);
-        using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxCompleteXmlBytes) with { ChecksumHeadersAreOfObject = true });
+        using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxCompleteXmlBytes) with { ChecksumHeadersDescribeObject = true });
         var list = PartList.Parse(await body.ReadAllAsync(cancellationToken), request.Query["uploadId"] ?? "");
         PartList.CheckChecksumHeaders(request);
-        return late.Answer(request.Incoming.RequestId, request.Bucket.Name, request.Key, HeldContent.None, () => CompleteAsync(request, list, condition, cancellationToken));
+        return deferred.Start(request.Incoming.RequestId, request.Bucket.Name, request.Key, HeldContent.None, () => CompleteAsync(request, list, condition, cancellationToken));
     }
 
     private async Task<S3Response> CompleteAsync(S3Request request, PartList list, Commands.WriteCondition condition, CancellationToken cancellationToken)
@@ -60,26 +60,26 @@ internal sealed class CompleteMultipartUpload(
         using var reader = readers.Enter(metadata.PublishedSequence);
         if (await PartParameters.FindUploadAsync(metadata, request, cancellationToken) is not { } upload)
         {
-            return await RepeatAsync(request, list, cancellationToken);
+            return await ReplayAsync(request, list, cancellationToken);
         }
 
         await encryptions.CheckCompletionAsync(request, upload, cancellationToken);
         list.RequireChecksums(upload);
         var parts = list.Match(upload, await ReadPartsAsync(upload.UploadId, cancellationToken));
         list.RequireConsecutive(upload);
-        var checksum = PartList.ChecksumOf(upload, parts);
-        PartList.CheckWhole(request, upload, checksum, parts);
+        var checksum = PartList.ComputeChecksum(upload, parts);
+        PartList.VerifyObjectChecksum(request, upload, checksum, parts);
         var size = parts.Sum(part => part.Size);
-        if (RefuseSize(request, size) is { } refusal)
+        if (RefuseSize(request, size) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         var record = new ObjectRecord
         {
             Key = request.Key,
             Size = size,
-            ETag = PartList.ETagOf(parts),
+            ETag = PartList.ComputeETag(parts),
             Headers = upload.Headers,
             UserMetadata = upload.UserMetadata,
             Tags = upload.Tags,
@@ -95,7 +95,7 @@ internal sealed class CompleteMultipartUpload(
             new Commands.CompleteUpload
             {
                 Event = request.Event,
-                Time = OriginalTime.Of(request, time),
+                Time = OriginalTime.Resolve(request, time),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 UploadId = upload.UploadId,
@@ -109,21 +109,21 @@ internal sealed class CompleteMultipartUpload(
             cancellationToken);
         crashPoints.Hit("complete.after");
         return OutcomeErrors.Map(outcome, request) is { } error
-            ? WriteConditions.Name(error, condition)
-            : Answer(request, outcome, record.ETag, checksum, parts.Length).WithEncryption(record.Encryption)
+            ? WriteConditions.WithCondition(error, condition)
+            : CreateResponse(request, outcome, record.ETag, checksum, parts.Length).WithEncryption(record.Encryption)
                 .WithExpiration(request.Bucket, record, outcome.LastModified);
     }
 
     private static S3Error? RefuseSize(S3Request request, long size)
         => request.Header("x-amz-mp-object-size") is not { } header ? null
-            : !S3Number.TryParse(header, out long announced) ? S3Errors.InvalidRequest.Because(
+            : !S3Number.TryParse(header, out long expectedSize) ? S3Errors.InvalidRequest.WithMessage(
                 $"Value for x-amz-mp-object-size header is {(S3Number.IsNegative(header) ? "less than zero" : "invalid")}: '{header}'")
-            : announced == size ? null
-            : S3Errors.InvalidRequest.Because(string.Create(
-                CultureInfo.InvariantCulture, $"The provided 'x-amz-mp-object-size' header value {announced} does not match what was computed: {size}"));
+            : expectedSize == size ? null
+            : S3Errors.InvalidRequest.WithMessage(string.Create(
+                CultureInfo.InvariantCulture, $"The provided 'x-amz-mp-object-size' header value {expectedSize} does not match what was computed: {size}"));
 
     /// <summary>Replays the original response for an identical request within 24 hours, even if the object has since changed.</summary>
-    private async ValueTask<S3Response> RepeatAsync(S3Request request, PartList list, CancellationToken cancellationToken)
+    private async ValueTask<S3Response> ReplayAsync(S3Request request, PartList list, CancellationToken cancellationToken)
     {
         var uploadId = request.Query["uploadId"] ?? "";
         return await metadata.FindCompletedUploadAsync(uploadId, cancellationToken) is { } completed
@@ -131,7 +131,7 @@ internal sealed class CompleteMultipartUpload(
             && completed.Key == request.Key
             && time.GetUtcNow() - completed.CompletedAt < Commands.CompleteUpload.Memory
             && completed.PartListDigest.Span.SequenceEqual(list.Digest())
-                ? Answer(request, completed.Outcome, completed.ETag, completed.Checksum, list.Parts.Length)
+                ? CreateResponse(request, completed.Outcome, completed.ETag, completed.Checksum, list.Parts.Length)
                 : PartParameters.NoSuchUpload(request);
     }
 
@@ -154,8 +154,8 @@ internal sealed class CompleteMultipartUpload(
         }
     }
 
-    private static S3Response Answer(S3Request request, Commands.WriteOutcome outcome, string eTag, ChecksumRecord? checksum, int partCount)
-        => S3Response.OfXml(writer =>
+    private static S3Response CreateResponse(S3Request request, Commands.WriteOutcome outcome, string eTag, ChecksumRecord? checksum, int partCount)
+        => S3Response.FromXml(writer =>
         {
             writer.StartS3("CompleteMultipartUploadResult");
             writer.Element("Location", $"{(request.Incoming.IsTls ? "https" : "http")}://{request.Incoming.Host}{request.Incoming.RawPath}");

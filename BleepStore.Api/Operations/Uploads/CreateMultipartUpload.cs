@@ -23,7 +23,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
         Summary = "Starts a multipart upload. Parts can be uploaded in any order and replaced.",
         IsMultipart = true,
         Query = ["uploads"],
-        OptionalHeaders = [.. ObjectHeaders.Stored, .. EncryptionHeaders.OfWrite, "x-amz-checksum-algorithm", "x-amz-checksum-type"],
+        OptionalHeaders = [.. ObjectHeaders.Stored, .. EncryptionHeaders.WriteHeaders, "x-amz-checksum-algorithm", "x-amz-checksum-type"],
         ResponseBody = S3Body.Xml("InitiateMultipartUploadResult"),
         Event = EventTypes.MultipartCreated,
         Errors =
@@ -31,24 +31,24 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
             S3Errors.InvalidEncryptionAlgorithmError, S3Errors.InvalidRequest, S3Errors.InvalidStorageClass, S3Errors.KMSNotFoundException, S3Errors.MetadataTooLarge,
             S3Errors.NoSuchBucket,
         ],
-        Demands = request => LockHeaders.Demands(request, Demand.OnKey("s3:PutObject", AclPermission.Write, request)),
-        HeaderActions = HeaderAction.OfNewObject,
+        Requirements = request => LockHeaders.GetRequirements(request, AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)),
+        HeaderActions = HeaderAction.ForNewObject,
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         if (!request.Verified.IsSigned)
         {
-            return S3Errors.AccessDenied.Because("Anonymous users cannot initiate multipart uploads. Please authenticate.");
+            return S3Errors.AccessDenied.WithMessage("Anonymous users cannot initiate multipart uploads. Please authenticate.");
         }
 
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var algorithm = request.Header("x-amz-checksum-algorithm") is { } name ? ChecksumAlgorithms.ParseName(name) : (ChecksumAlgorithm?)null;
         var typeHeader = request.Header("x-amz-checksum-type");
         if (algorithm is null && typeHeader is not null)
         {
             ChecksumAlgorithms.ParseType(typeHeader);
-            return S3Errors.InvalidRequest.Because("The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.");
+            return S3Errors.InvalidRequest.WithMessage("The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.");
         }
 
         var type = algorithm is { } named ? ChecksumAlgorithms.ResolveMultipartType(named, typeHeader) : (ChecksumType?)null;
@@ -66,7 +66,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
             StorageClass = ObjectHeaders.ReadStorageClass(request),
             WebsiteRedirect = WebsiteRedirectLocation.Read(request),
             Lock = LockHeaders.Read(request, now),
-            Acl = AclLimits.OfNewObject(request, await acls.FromHeadersAsync(request, request.CallerId, request.Bucket.OwnerId, cancellationToken)),
+            Acl = AclRestrictions.ForNewObject(request, await acls.FromHeadersAsync(request, request.CallerId, request.Bucket.OwnerId, cancellationToken)),
             ChecksumAlgorithm = algorithm is { } a ? (int)a : 0,
             ChecksumType = type is { } t ? (int)t : 0,
             Encryption = encryption?.Record,
@@ -77,7 +77,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
             return error;
         }
 
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("InitiateMultipartUploadResult");
             writer.Element("Bucket", request.Bucket.Name);
@@ -89,7 +89,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, EncryptionR
     }
 
     /// <summary>Checks whether an upload ID is well-formed.</summary>
-    public static bool CouldBeGiven(string uploadId) => uploadId.Length == 48 && uploadId.All(char.IsAsciiHexDigitLower);
+    public static bool IsValidUploadId(string uploadId) => uploadId.Length == 48 && uploadId.All(char.IsAsciiHexDigitLower);
 
     /// <summary>Generates an ID that sorts by initiation time and has an unguessable suffix.</summary>
     public static string NewUploadId(DateTimeOffset now)

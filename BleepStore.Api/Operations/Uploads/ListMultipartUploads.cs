@@ -20,7 +20,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata) : IS3Operati
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ListMultipartUploadsResult"),
         Errors = [S3Errors.InvalidArgument, S3Errors.NoSuchBucket],
-        Demands = request => [Demand.OnBucket("s3:ListBucketMultipartUploads", AclPermission.Read, request)],
+        Requirements = request => [AccessRequirement.OnBucket("s3:ListBucketMultipartUploads", AclPermission.Read, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -30,7 +30,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata) : IS3Operati
 
         // Without a key marker S3 ignores the upload id marker.
         var uploadIdMarker = keyMarker.Length == 0 ? "" : request.Query["upload-id-marker"] ?? "";
-        if (uploadIdMarker.Length > 0 && !CreateMultipartUpload.CouldBeGiven(uploadIdMarker))
+        if (uploadIdMarker.Length > 0 && !CreateMultipartUpload.IsValidUploadId(uploadIdMarker))
         {
             return S3Errors.Argument("upload-id-marker", uploadIdMarker, "Invalid uploadId marker");
         }
@@ -41,7 +41,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata) : IS3Operati
             cancellationToken);
         var names = await ObjectListing.FindOwnersAsync(
             metadata, page.Uploads.SelectMany(upload => (string[])[upload.InitiatorId, upload.Acl.OwnerId]), cancellationToken);
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("ListMultipartUploadsResult");
             writer.Element("Bucket", request.Bucket.Name);

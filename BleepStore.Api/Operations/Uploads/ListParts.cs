@@ -22,7 +22,7 @@ internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer) 
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("ListPartsResult"),
         Errors = [S3Errors.InvalidArgument, S3Errors.NoSuchBucket, S3Errors.NoSuchUpload],
-        Demands = request => [Demand.OnKey("s3:ListMultipartUploadParts", AclPermission.Write, request)],
+        Requirements = request => [AccessRequirement.OnKey("s3:ListMultipartUploadParts", AclPermission.Write, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -47,7 +47,7 @@ internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer) 
         var isTruncated = limit > 0 && parts.Length > limit;
         var page = parts.Length > limit ? parts[..limit] : parts;
         var names = await ObjectListing.FindOwnersAsync(metadata, [upload.InitiatorId, upload.Acl.OwnerId], cancellationToken);
-        return S3Response.OfXml(writer =>
+        return S3Response.FromXml(writer =>
         {
             writer.StartS3("ListPartsResult");
             writer.Element("Bucket", request.Bucket.Name);

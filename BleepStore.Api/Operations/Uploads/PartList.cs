@@ -69,7 +69,7 @@ internal sealed class PartList
         {
             if (upload.ChecksumAlgorithm != 0 && listed.Checksums is [var (other, _), ..] && other != algorithm)
             {
-                throw new S3Exception(S3Errors.BadDigest.Because(string.Create(
+                throw new S3Exception(S3Errors.BadDigest.WithMessage(string.Create(
                     CultureInfo.InvariantCulture,
                     $"The {other.Info().Name.ToLowerInvariant()} you specified for part {listed.Number} did not match what we received.")));
             }
@@ -82,7 +82,7 @@ internal sealed class PartList
 
         if (Parts.FirstOrDefault(part => !part.Checksums.Any(sent => sent.Algorithm == algorithm)) is { } without)
         {
-            throw new S3Exception(S3Errors.InvalidRequest.Because(string.Create(
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage(string.Create(
                 CultureInfo.InvariantCulture,
                 $"The upload was created using a {algorithm.Info().Name.ToLowerInvariant()} checksum. The complete request must include the checksum for each part. It was missing for part {without.Number} in the request.")));
         }
@@ -97,7 +97,7 @@ internal sealed class PartList
         foreach (var listed in Parts)
         {
             if (!uploaded.TryGetValue(listed.Number, out var part) || part.ETag != listed.ETag
-                || !listed.Checksums.All(sent => IsSent(part.Checksum, sent) || IsSent(part.WholeChecksum, sent)))
+                || !listed.Checksums.All(sent => MatchesStoredChecksum(part.Checksum, sent) || MatchesStoredChecksum(part.WholeChecksum, sent)))
             {
                 throw new S3Exception(S3Errors.InvalidPart
                     .With("UploadId", upload.UploadId)
@@ -124,7 +124,7 @@ internal sealed class PartList
     }
 
     /// <summary>Computes the multipart ETag: the MD5 of the part MD5s, followed by the part count.</summary>
-    public static string ETagOf(ImmutableArray<PartRecord> parts)
+    public static string ComputeETag(ImmutableArray<PartRecord> parts)
     {
         using var md5 = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
         foreach (var part in parts)
@@ -149,7 +149,7 @@ internal sealed class PartList
     /// Combines part checksums using the upload's algorithm, which defaults to CRC64NVME. Returns null if a part lacks that checksum, as legacy parts
     /// may, or if an SSE-KMS or SSE-C upload specified no algorithm.
     /// </summary>
-    public static ChecksumRecord? ChecksumOf(UploadRecord upload, ImmutableArray<PartRecord> parts)
+    public static ChecksumRecord? ComputeChecksum(UploadRecord upload, ImmutableArray<PartRecord> parts)
         => upload.ChecksumAlgorithm != 0
             ? Combine((ChecksumAlgorithm)upload.ChecksumAlgorithm, (ChecksumType)upload.ChecksumType, parts, part => part.Checksum)
             : upload.Encryption is { Mode: not EncryptionMode.SseS3 } ? null
@@ -160,13 +160,13 @@ internal sealed class PartList
     /// verifies them when they can be computed from the part checksums.
     /// </summary>
     /// <exception cref="S3Exception">BadDigest or InvalidRequest.</exception>
-    public static void CheckWhole(Requests.S3Request request, UploadRecord upload, ChecksumRecord? checksum, ImmutableArray<PartRecord> parts)
+    public static void VerifyObjectChecksum(Requests.S3Request request, UploadRecord upload, ChecksumRecord? checksum, ImmutableArray<PartRecord> parts)
     {
         if (request.Header("x-amz-checksum-type") is { } type
             && (upload.ChecksumAlgorithm == 0 || ChecksumAlgorithms.ParseType(type) != (ChecksumType)upload.ChecksumType))
         {
             var mode = upload.ChecksumAlgorithm == 0 ? "null" : ((ChecksumType)upload.ChecksumType).Name();
-            throw new S3Exception(S3Errors.InvalidRequest.Because(
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
                 $"The upload was created using the {mode} checksum mode. The complete request must use the same checksum mode."));
         }
 
@@ -178,10 +178,10 @@ internal sealed class PartList
             }
 
             var isOther = upload.ChecksumAlgorithm == 0 && checksum?.Algorithm != (int)info.Algorithm;
-            var ours = !isOther ? checksum : info.CanBeFullObject ? Combine(info.Algorithm, ChecksumType.FullObject, parts, part => part.Checksum) : null;
-            if (ours is null ? !isOther : ours.Algorithm != (int)info.Algorithm || !IsSame(sent, ObjectHeaders.Format(ours, parts.Length)))
+            var computed = !isOther ? checksum : info.CanBeFullObject ? Combine(info.Algorithm, ChecksumType.FullObject, parts, part => part.Checksum) : null;
+            if (computed is null ? !isOther : computed.Algorithm != (int)info.Algorithm || !IsSame(sent, ObjectHeaders.Format(computed, parts.Length)))
             {
-                throw new S3Exception(S3Errors.BadDigest.Because($"The {info.Name} you specified did not match the calculated checksum."));
+                throw new S3Exception(S3Errors.BadDigest.WithMessage($"The {info.Name} you specified did not match the calculated checksum."));
             }
         }
     }
@@ -231,10 +231,10 @@ internal sealed class PartList
     }
 
     // Clients may leave out the part count of a composite checksum.
-    private static bool IsSame(string sent, string ours)
-        => sent == ours || (ours.IndexOf('-', StringComparison.Ordinal) is > 0 and var dash && sent.AsSpan().SequenceEqual(ours.AsSpan(0, dash)));
+    private static bool IsSame(string sent, string computed)
+        => sent == computed || (computed.IndexOf('-', StringComparison.Ordinal) is > 0 and var dash && sent.AsSpan().SequenceEqual(computed.AsSpan(0, dash)));
 
-    private static bool IsSent(ChecksumRecord? stored, (ChecksumAlgorithm Algorithm, string Value) sent)
+    private static bool MatchesStoredChecksum(ChecksumRecord? stored, (ChecksumAlgorithm Algorithm, string Value) sent)
         => stored is not null && stored.Algorithm == (int)sent.Algorithm && Convert.ToBase64String(stored.Value.Span) == sent.Value;
 
     private static ListedPart ParsePart(XmlNode node)
@@ -264,7 +264,7 @@ internal sealed class PartList
         if (checksums.Length > 1 || checksums.Any(sent => ChecksumAlgorithms.DecodeValue(sent.Algorithm, sent.Value) is null))
         {
             throw new S3Exception(S3Errors.InvalidArgument
-                .Because("Invalid Base64 or multiple checksums present in request").With("ArgumentName", "Checksum"));
+                .WithMessage("Invalid Base64 or multiple checksums present in request").With("ArgumentName", "Checksum"));
         }
 
         return new ListedPart(number, ReadConditions.Unquote(node.RequiredText("ETag").Trim()).ToString(), checksums);

@@ -44,8 +44,8 @@ internal static class PartParameters
             return upload;
         }
 
-        var demand = request.Definition.Demands(request.Incoming)[0] with { Permission = null };
-        return await authorizer.IsAllowedAsync(request.Verified, request.Definition, demand, request.Bucket, cancellationToken)
+        var requirement = request.Definition.Requirements(request.Incoming)[0] with { Permission = null };
+        return await authorizer.IsAllowedAsync(request.Verified, request.Definition, requirement, request.Bucket, cancellationToken)
             ? upload
             : throw new S3Exception(S3Errors.AccessDenied);
     }

@@ -19,16 +19,16 @@ internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, Encr
         Summary = "Uploads a part, replacing any existing part with the same number.",
         IsMultipart = true,
         Query = ["partNumber", "uploadId"],
-        OptionalHeaders = [.. ObjectHeaders.Integrity, .. EncryptionHeaders.OfCustomerKey, "x-amz-expected-bucket-owner"],
+        OptionalHeaders = [.. ObjectHeaders.Integrity, .. EncryptionHeaders.CustomerKeyHeaders, "x-amz-expected-bucket-owner"],
         RequestBody = S3Body.Bytes,
         Event = EventTypes.PartUploaded,
         Errors = [S3Errors.BadDigest, S3Errors.EntityTooLarge, S3Errors.IncompleteBody, S3Errors.InvalidArgument, S3Errors.InvalidDigest, S3Errors.NoSuchBucket, S3Errors.NoSuchUpload],
-        Demands = request => [Demand.OnKey("s3:PutObject", AclPermission.Write, request)],
+        Requirements = request => [AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var number = PartParameters.ReadNumber(request);
         if (await PartParameters.FindUploadAsync(metadata, request, cancellationToken) is not { } upload)
         {
@@ -41,7 +41,7 @@ internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, Encr
             IsPart = true,
             Algorithm = upload.ChecksumAlgorithm == 0 ? null : (ChecksumAlgorithm)upload.ChecksumAlgorithm,
             WantsCrc64Nvme = upload.ChecksumAlgorithm == 0,
-            AlgorithmMustBeSent = upload.ChecksumType == (int)ChecksumType.Composite,
+            RequiresAlgorithm = upload.ChecksumType == (int)ChecksumType.Composite,
         });
         var content = await blobs.WriteAsync(request.Bucket.Name, request.Key, body.Content, body.LengthBytes, isPart: true, encryption?.Key, cancellationToken);
         var part = new PartRecord
@@ -49,7 +49,7 @@ internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, Encr
             UploadId = upload.UploadId,
             PartNumber = number,
             Size = body.LengthBytes,
-            ETag = encryption?.Key.ETagOf(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
+            ETag = encryption?.Key.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
             Checksum = upload.ChecksumAlgorithm != 0 || body.Checksum.SentByClient
                 ? new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value)
                 : null,

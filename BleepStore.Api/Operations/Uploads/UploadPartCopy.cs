@@ -13,7 +13,7 @@ namespace BleepStore.Api.Operations.Uploads;
 
 /// <summary>UploadPartCopy: https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPartCopy.html</summary>
 internal sealed class UploadPartCopy(
-    IMetadataStore metadata, ObjectCopier copier, BlobWriter blobs, EncryptionRules encryptions, LateAnswers late, TimeProvider time) : IS3Operation
+    IMetadataStore metadata, ObjectCopier copier, BlobWriter blobs, EncryptionRules encryptions, DeferredResponses deferred, TimeProvider time) : IS3Operation
 {
     private const string RangeHeader = "x-amz-copy-source-range";
 
@@ -27,29 +27,29 @@ internal sealed class UploadPartCopy(
         [
             RangeHeader, "x-amz-copy-source-if-match", "x-amz-copy-source-if-none-match", "x-amz-copy-source-if-modified-since",
             "x-amz-copy-source-if-unmodified-since", "x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner",
-            .. EncryptionHeaders.OfCustomerKey, .. EncryptionHeaders.OfSource,
+            .. EncryptionHeaders.CustomerKeyHeaders, .. EncryptionHeaders.SourceHeaders,
         ],
         ResponseBody = S3Body.Xml("CopyPartResult"),
         Event = EventTypes.PartUploaded,
         Errors = [S3Errors.AccessDenied, S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchUpload, S3Errors.NoSuchVersion, S3Errors.PreconditionFailed],
-        Refuse = CopySource.RefuseBody,
-        Demands = request => [CopySource.Demand(request), Demand.OnKey("s3:PutObject", AclPermission.Write, request)],
+        Validate = CopySource.RejectBody,
+        Requirements = request => [CopySource.GetRequirement(request), AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        ObjectHeaders.RefuseUnsupported(request);
+        ObjectHeaders.RejectUnsupported(request);
         var number = PartParameters.ReadNumber(request);
-        if (CopySourceRules.Refusal(request, CopySource.Parse(request.Incoming), time) is { } refusal)
+        if (CopySourceRules.Validate(request, CopySource.Parse(request.Incoming), time) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         var source = request.SourceObject ?? throw new InvalidOperationException("The copy source is missing after validation.");
         var range = ReadRange(request, source.Size);
         if (range.Length > S3Limits.MaxCopyBytes)
         {
-            return S3Errors.InvalidRequest.Because("The specified copy source is larger than the maximum allowable size for a copy source: 5368709120");
+            return S3Errors.InvalidRequest.WithMessage("The specified copy source is larger than the maximum allowable size for a copy source: 5368709120");
         }
 
         if (await PartParameters.FindUploadAsync(metadata, request, cancellationToken) is not { } upload)
@@ -59,7 +59,7 @@ internal sealed class UploadPartCopy(
 
         var decryption = await encryptions.ForSourceAsync(request, source, cancellationToken);
         var encryption = await encryptions.ForPartAsync(request, upload, cancellationToken);
-        return late.Answer(request.Incoming.RequestId, request.SourceBucket.Name, source.Key, HeldContent.Of(source), async ()
+        return deferred.Start(request.Incoming.RequestId, request.SourceBucket.Name, source.Key, HeldContent.Of(source), async ()
             => (await CopyAsync(request, source, range, upload, number, decryption?.Key, encryption, cancellationToken)).WithEncryption(encryption));
     }
 
@@ -86,7 +86,7 @@ internal sealed class UploadPartCopy(
 
         if (first >= size)
         {
-            throw new S3Exception(S3Errors.InvalidRequest.Because("The specified copy range is invalid for the source object size"));
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage("The specified copy range is invalid for the source object size"));
         }
 
         return last < size
@@ -127,7 +127,7 @@ internal sealed class UploadPartCopy(
             cancellationToken);
         return OutcomeErrors.Map(outcome, request) is { } error
             ? error
-            : S3Response.OfXml(writer => CopyResult.WritePart(writer, part, outcome.LastModified))
+            : S3Response.FromXml(writer => CopyResult.WritePart(writer, part, outcome.LastModified))
                 .With(CopySource.VersionHeader, CopySource.VersionOf(request));
     }
 }

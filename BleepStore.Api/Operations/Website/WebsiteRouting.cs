@@ -13,7 +13,7 @@ internal static class WebsiteRouting
         var key = request.Key ?? "";
         foreach (var rule in website.RoutingRules)
         {
-            if (rule.Fits(key, errorCode))
+            if (rule.Matches(key, errorCode))
             {
                 return Redirect(request, rule.Redirect, NewKey(rule, key));
             }

@@ -12,7 +12,7 @@ internal static class AccessLogKey
     /// <param name="target">The source bucket's logging configuration.</param>
     /// <param name="time">The UTC timestamp to include in the key.</param>
     /// <param name="unique">A suffix that distinguishes log objects with the same timestamp.</param>
-    public static string Of(BucketRecord source, LoggingConfiguration target, DateTime time, string unique)
+    public static string Create(BucketRecord source, LoggingConfiguration target, DateTime time, string unique)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"{time:yyyy-MM-dd-HH-mm-ss}-{unique}");
         return target.KeyFormat is null or LogKeyFormat.Simple

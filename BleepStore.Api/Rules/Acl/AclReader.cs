@@ -38,7 +38,7 @@ internal sealed class AclReader(IMetadataStore metadata)
         {
             return grants.Count == 0
                 ? CannedAcl.Parse(canned, ownerId, bucketOwnerId)
-                : throw new S3Exception(S3Errors.InvalidRequest.Because("Specifying both Canned ACLs and Header Grants is not allowed"));
+                : throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Specifying both Canned ACLs and Header Grants is not allowed"));
         }
 
         return grants.Count == 0 ? null : new AccessControlList(ownerId, grants.ToImmutable());
@@ -111,7 +111,7 @@ internal sealed class AclReader(IMetadataStore metadata)
         {
             if (grants.Count == S3Limits.MaxGrants)
             {
-                throw new S3Exception(S3Errors.InvalidRequest.Because($"The number of grants is larger than {S3Limits.MaxGrants}"));
+                throw new S3Exception(S3Errors.InvalidRequest.WithMessage($"The number of grants is larger than {S3Limits.MaxGrants}"));
             }
 
             var equals = item.IndexOf('=', StringComparison.Ordinal);

@@ -19,18 +19,18 @@ internal static class CannedAcl
     /// <exception cref="S3Exception">InvalidArgument: no such canned ACL.</exception>
     public static AccessControlList Parse(string name, string ownerId, string? bucketOwnerId)
     {
-        var mine = Private(ownerId);
+        var ownerAcl = Private(ownerId);
         return name switch
         {
-            "private" => mine,
-            "public-read" => Add(mine, Group(AclRules.AllUsers, AclPermission.Read)),
-            "public-read-write" => Add(mine, Group(AclRules.AllUsers, AclPermission.Read), Group(AclRules.AllUsers, AclPermission.Write)),
-            "authenticated-read" => Add(mine, Group(AclRules.AuthenticatedUsers, AclPermission.Read)),
-            "aws-exec-read" => mine,
+            "private" => ownerAcl,
+            "public-read" => Add(ownerAcl, Group(AclRules.AllUsers, AclPermission.Read)),
+            "public-read-write" => Add(ownerAcl, Group(AclRules.AllUsers, AclPermission.Read), Group(AclRules.AllUsers, AclPermission.Write)),
+            "authenticated-read" => Add(ownerAcl, Group(AclRules.AuthenticatedUsers, AclPermission.Read)),
+            "aws-exec-read" => ownerAcl,
             "log-delivery-write" when bucketOwnerId is null
-                => Add(mine, Group(AclRules.LogDelivery, AclPermission.Write), Group(AclRules.LogDelivery, AclPermission.ReadAcp)),
-            "bucket-owner-read" => ForBucketOwner(mine, bucketOwnerId, AclPermission.Read),
-            BucketOwnerFullControl => ForBucketOwner(mine, bucketOwnerId, AclPermission.FullControl),
+                => Add(ownerAcl, Group(AclRules.LogDelivery, AclPermission.Write), Group(AclRules.LogDelivery, AclPermission.ReadAcp)),
+            "bucket-owner-read" => ForBucketOwner(ownerAcl, bucketOwnerId, AclPermission.Read),
+            BucketOwnerFullControl => ForBucketOwner(ownerAcl, bucketOwnerId, AclPermission.FullControl),
 
             // AWS returns no message here, which the AWS CLI fails to handle, so supply one.
             _ => throw new S3Exception(S3Errors.Argument("x-amz-acl", name, "There is no such canned ACL")),

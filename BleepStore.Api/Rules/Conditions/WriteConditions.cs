@@ -14,7 +14,7 @@ internal static class WriteConditions
     private const string TimeHeader = "x-amz-if-match-last-modified-time";
 
     /// <summary>Conditional delete headers, for the OpenAPI document.</summary>
-    public static readonly ImmutableArray<string> OfDelete = ["If-Match", SizeHeader, TimeHeader];
+    public static readonly ImmutableArray<string> DeleteHeaders = ["If-Match", SizeHeader, TimeHeader];
 
     /// <summary>Reads If-Match and If-None-Match, and adds any ownership restriction on overwrites.</summary>
     /// <exception cref="S3Exception">501: a value that S3 does not implement for writes.</exception>
@@ -69,20 +69,20 @@ internal static class WriteConditions
             }
         }
 
-        return ifMatch is null && ifNoneMatch is null && request.WritesOnlyOf is null
+        return ifMatch is null && ifNoneMatch is null && request.RequiredOwnerId is null
             ? WriteCondition.None
             : new WriteCondition(ifMatch is null ? null : ReadConditions.Unquote(ifMatch).ToString(), IfNoneMatch: ifNoneMatch is not null)
             {
-                OnlyOf = request.WritesOnlyOf,
+                OnlyOf = request.RequiredOwnerId,
             };
     }
 
     /// <summary>Returns an error if the current object fails the precondition; otherwise, null.</summary>
-    public static S3Error? Refusal(WriteCondition condition, ObjectRecord? current, string key)
-        => OutcomeErrors.Map(condition.Decide(current), key) is { } error ? Name(error, condition) : null;
+    public static S3Error? Evaluate(WriteCondition condition, ObjectRecord? current, string key)
+        => OutcomeErrors.Map(condition.Decide(current), key) is { } error ? WithCondition(error, condition) : null;
 
     /// <summary>Adds the name of the failed precondition to an error.</summary>
-    public static S3Error Name(S3Error error, WriteCondition condition)
+    public static S3Error WithCondition(S3Error error, WriteCondition condition)
         => error.Code == S3Errors.PreconditionFailed.Code || error.Code == S3Errors.ConditionalRequestConflict.Code ? error.With("Condition", NameOf(condition)) : error;
 
     private static string NameOf(WriteCondition condition)
@@ -92,6 +92,6 @@ internal static class WriteConditions
         => NotImplemented(header, $"We don't accept the provided value of {header} header for this API");
 
     private static S3Exception NotImplemented(string header, string message)
-        => new(S3Errors.NotImplemented.Because("A header you provided implies functionality that is not implemented")
+        => new(S3Errors.NotImplemented.WithMessage("A header you provided implies functionality that is not implemented")
             .With("Header", header).With("additionalMessage", message));
 }

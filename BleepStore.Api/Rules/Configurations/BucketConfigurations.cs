@@ -11,13 +11,13 @@ namespace BleepStore.Api.Rules.Configurations;
 internal sealed class BucketConfigurations(IMetadataStore metadata, TimeProvider time)
 {
     /// <summary>Reads a required request body.</summary>
-    /// <param name="integrityMustBeSent">Whether Content-MD5 or a checksum is required.</param>
+    /// <param name="requireChecksum">Whether Content-MD5 or a checksum is required.</param>
     /// <param name="maxBytes">The maximum body size.</param>
     /// <exception cref="S3Exception">The body is missing or fails length or checksum validation.</exception>
     public static async ValueTask<byte[]> ReadBodyAsync(
-        S3Request request, bool integrityMustBeSent, CancellationToken cancellationToken, long maxBytes = S3Limits.MaxXmlBytes)
+        S3Request request, bool requireChecksum, CancellationToken cancellationToken, long maxBytes = S3Limits.MaxXmlBytes)
     {
-        using var body = request.OpenBody(BodyRequirements.Document(maxBytes) with { IntegrityMustBeSent = integrityMustBeSent });
+        using var body = request.OpenBody(BodyRequirements.Document(maxBytes) with { RequiresChecksum = requireChecksum });
         var bytes = await body.ReadAllAsync(cancellationToken);
         return bytes.Length > 0 ? bytes : throw new S3Exception(S3Errors.MissingRequestBodyError);
     }

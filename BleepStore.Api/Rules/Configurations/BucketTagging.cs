@@ -10,6 +10,6 @@ internal sealed record BucketTagging(ImmutableArray<KeyValuePair<string, string>
     public static readonly ConfigurationDocument<BucketTagging> Document = new(
         "tagging",
         "Tagging",
-        node => new BucketTagging(ObjectTags.OfBucket(node)),
+        node => new BucketTagging(ObjectTags.FromBucketXml(node)),
         (writer, tagging) => ObjectTags.WriteSet(writer, tagging.Tags));
 }

@@ -48,7 +48,7 @@ internal sealed class ConfigurationDocument<[DynamicallyAccessedMembers(Dynamica
             : null;
 
     /// <summary>Builds an XML response containing the configuration.</summary>
-    public S3Response Answer(T document) => S3Response.OfXml(writer => Write(writer, write, document));
+    public S3Response CreateResponse(T document) => S3Response.FromXml(writer => Write(writer, write, document));
 
     private void Write(S3XmlWriter writer, Action<S3XmlWriter, T> content, T document)
     {

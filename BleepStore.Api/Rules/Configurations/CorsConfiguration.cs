@@ -70,7 +70,7 @@ internal sealed record CorsRule
 
         if (rule.Id?.Length > MaxIdLength)
         {
-            throw new S3Exception(S3Errors.InvalidArgument.Because("ID length should not exceed allowed limit of 255"));
+            throw new S3Exception(S3Errors.InvalidArgument.WithMessage("ID length should not exceed allowed limit of 255"));
         }
 
         rule.CheckNames();

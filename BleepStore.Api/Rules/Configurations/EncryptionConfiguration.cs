@@ -12,7 +12,7 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
     public const string Aes256 = "AES256";
     public const string Kms = "aws:kms";
     private const string CustomerKeys = "SSE-C";
-    private const string Nothing = "NONE";
+    private const string NoneBlocked = "NONE";
 
     public static readonly ConfigurationDocument<EncryptionConfiguration> Document = new(
         "encryption", "ServerSideEncryptionConfiguration", Parse, Write);
@@ -27,7 +27,7 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
     {
         var rule = node.Allow("Rule").Children is [var only] ? only : throw XmlValues.Malformed();
         rule.Allow("ApplyServerSideEncryptionByDefault", "BucketKeyEnabled", "BlockedEncryptionTypes");
-        var blocked = rule.Child("BlockedEncryptionTypes")?.Allow("EncryptionType").OneOf("EncryptionType", CustomerKeys, Nothing);
+        var blocked = rule.Child("BlockedEncryptionTypes")?.Allow("EncryptionType").OneOf("EncryptionType", CustomerKeys, NoneBlocked);
         if (rule.Child("ApplyServerSideEncryptionByDefault")?.Allow("SSEAlgorithm", "KMSMasterKeyID") is not { } byDefault)
         {
             // A rule that only blocks encryption types defaults to SSE-S3, as in AWS.
@@ -35,17 +35,17 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
         }
 
         var algorithm = byDefault.OneOf("SSEAlgorithm", Aes256, Kms, "aws:kms:dsse") ?? throw XmlValues.Malformed();
-        var keyId = byDefault.Word("KMSMasterKeyID");
+        var keyId = byDefault.TrimmedText("KMSMasterKeyID");
         if (keyId is not null && algorithm == Aes256)
         {
             throw new S3Exception(S3Errors.InvalidArgument
-                .Because("a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse")
+                .WithMessage("a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse")
                 .With("ArgumentName", "ApplyServerSideEncryptionByDefault"));
         }
 
         return algorithm is Aes256 or Kms
             ? new EncryptionConfiguration(algorithm, string.IsNullOrEmpty(keyId) ? null : keyId, rule.Flag("BucketKeyEnabled")) { BlockedType = blocked }
-            : throw new S3Exception(S3Errors.NotImplemented.Because("Dual-layer encryption is not available here."));
+            : throw new S3Exception(S3Errors.NotImplemented.WithMessage("Dual-layer encryption is not available here."));
     }
 
     private static void Write(S3XmlWriter writer, EncryptionConfiguration configuration)

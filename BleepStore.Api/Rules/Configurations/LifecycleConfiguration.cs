@@ -38,7 +38,7 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
     {
         null => this,
         DefaultMinimumSize or "varies_by_storage_class" => this with { MinimumSize = header },
-        _ => throw new S3Exception(S3Errors.InvalidRequest.Because($"Invalid value for {MinimumSizeHeader}: '{header}'")),
+        _ => throw new S3Exception(S3Errors.InvalidRequest.WithMessage($"Invalid value for {MinimumSizeHeader}: '{header}'")),
     };
 
     private static LifecycleConfiguration Parse(XmlNode node)
@@ -57,7 +57,7 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
         var rules = nodes.Select(LifecycleRule.Parse).ToImmutableArray();
         if (rules.DistinctBy(rule => rule.Id, StringComparer.Ordinal).Count() < rules.Length)
         {
-            throw new S3Exception(S3Errors.InvalidArgument.Because("Rule ID must be unique. Found same ID for more than one rule"));
+            throw new S3Exception(S3Errors.InvalidArgument.WithMessage("Rule ID must be unique. Found same ID for more than one rule"));
         }
 
         if (rules.Any(rule => rule.HasFilter) && !rules.All(rule => rule.HasFilter))
@@ -67,7 +67,7 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
 
         // Check this last so that validation errors take precedence over NotImplemented.
         return nodes.Any(LifecycleTransitions.Has)
-            ? throw new S3Exception(S3Errors.NotImplemented.Because(
+            ? throw new S3Exception(S3Errors.NotImplemented.WithMessage(
                 "Objects do not change their storage class here: lifecycle rules with Transition or NoncurrentVersionTransition are not supported."))
             : new LifecycleConfiguration(rules);
     }

@@ -27,14 +27,14 @@ internal sealed record LifecycleFilter
     public bool HasSize => SizeGreaterThan is not null || SizeLessThan is not null;
 
     /// <summary>Matches an object by key, size and tags.</summary>
-    public bool Fits(ObjectRecord record)
-        => FitsKey(record.Key)
+    public bool Matches(ObjectRecord record)
+        => MatchesKey(record.Key)
             && (SizeGreaterThan is null || record.Size > SizeGreaterThan)
             && (SizeLessThan is null || record.Size < SizeLessThan)
             && (Tags.IsEmpty || Tags.All(record.Tags.Contains));
 
     /// <summary>Matches by key only, for delete markers and multipart uploads.</summary>
-    public bool FitsKey(string key) => string.IsNullOrEmpty(Prefix) || key.StartsWith(Prefix, StringComparison.Ordinal);
+    public bool MatchesKey(string key) => string.IsNullOrEmpty(Prefix) || key.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>Reads the filter or the prefix of a rule.</summary>
     public static LifecycleFilter Parse(XmlNode rule)
@@ -47,15 +47,15 @@ internal sealed record LifecycleFilter
 
         if (filter is null)
         {
-            return new LifecycleFilter { Prefix = prefix }.Checked();
+            return new LifecycleFilter { Prefix = prefix }.Validate();
         }
 
         filter.Allow("Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan", "And");
         return filter.Children.Length switch
         {
             0 => new LifecycleFilter(),
-            1 when filter.Child("And") is { } and => and.Children.Length < 2 ? throw XmlValues.Malformed() : (Read(and.Allow("Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan")) with { IsAnd = true }).Checked(),
-            1 => Read(filter).Checked(),
+            1 when filter.Child("And") is { } and => and.Children.Length < 2 ? throw XmlValues.Malformed() : (Read(and.Allow("Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan")) with { IsAnd = true }).Validate(),
+            1 => Read(filter).Validate(),
             _ => throw XmlValues.Malformed(),
         };
     }
@@ -101,7 +101,7 @@ internal sealed record LifecycleFilter
         SizeLessThan = node.Number("ObjectSizeLessThan"),
     };
 
-    private LifecycleFilter Checked()
+    private LifecycleFilter Validate()
     {
         if (Prefix is not null && Encoding.UTF8.GetByteCount(Prefix) > S3Limits.MaxKeyBytes)
         {
@@ -110,7 +110,7 @@ internal sealed record LifecycleFilter
 
         if (Tags.Any(tag => tag.Key.Length is 0 or > S3Limits.MaxTagKeyLength || tag.Value.Length > S3Limits.MaxTagValueLength))
         {
-            throw new S3Exception(S3Errors.InvalidTag.Because("The TagKey or TagValue you have provided is invalid"));
+            throw new S3Exception(S3Errors.InvalidTag.WithMessage("The TagKey or TagValue you have provided is invalid"));
         }
 
         if (Tags.DistinctBy(tag => tag.Key, StringComparer.Ordinal).Count() < Tags.Length)

@@ -47,7 +47,7 @@ internal sealed record LifecycleRule
         var id = node.ChildText("ID");
         if (id?.Length > MaxIdLength)
         {
-            throw new S3Exception(S3Errors.InvalidArgument.Because("ID length should not exceed allowed limit of 255"));
+            throw new S3Exception(S3Errors.InvalidArgument.WithMessage("ID length should not exceed allowed limit of 255"));
         }
 
         var rule = new LifecycleRule
@@ -141,7 +141,7 @@ internal sealed record LifecycleRule
                 NoncurrentDays = node.Positive("NoncurrentDays", "NoncurrentVersionExpiration") ?? throw XmlValues.Malformed(),
                 NewerNoncurrentVersions = (int?)newer,
             }
-            : throw new S3Exception(S3Errors.InvalidArgument.Because(
+            : throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
                 "'NewerNoncurrentVersions' for NoncurrentVersionExpiration action must be a positive integer of at most 100"));
     }
 

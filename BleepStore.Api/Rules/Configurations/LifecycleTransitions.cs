@@ -25,7 +25,7 @@ internal static class LifecycleTransitions
 
             if (days < 0)
             {
-                throw new S3Exception(S3Errors.InvalidArgument.Because("'Days' in Transition action must be nonnegative"));
+                throw new S3Exception(S3Errors.InvalidArgument.WithMessage("'Days' in Transition action must be nonnegative"));
             }
         }
 
@@ -35,7 +35,7 @@ internal static class LifecycleTransitions
             CheckClass(transition);
             if ((transition.Number("NoncurrentDays") ?? throw XmlValues.Malformed()) < 0)
             {
-                throw new S3Exception(S3Errors.InvalidArgument.Because("'NoncurrentDays' in NoncurrentVersionTransition action must be nonnegative"));
+                throw new S3Exception(S3Errors.InvalidArgument.WithMessage("'NoncurrentDays' in NoncurrentVersionTransition action must be nonnegative"));
             }
         }
 
@@ -46,7 +46,7 @@ internal static class LifecycleTransitions
     /// <exception cref="S3Exception">MalformedXML if the date is invalid; InvalidArgument if it is not midnight UTC.</exception>
     public static DateTimeOffset? ReadDate(XmlNode action)
     {
-        if (action.Word("Date") is not { } text)
+        if (action.TrimmedText("Date") is not { } text)
         {
             return null;
         }

@@ -36,7 +36,7 @@ internal sealed record LoggingConfiguration
         enabled.Allow("TargetBucket", "TargetPrefix", "TargetGrants", "TargetObjectKeyFormat");
         return new LoggingConfiguration
         {
-            TargetBucket = enabled.Word("TargetBucket") is { Length: > 0 } bucket ? bucket : throw XmlValues.Malformed(),
+            TargetBucket = enabled.TrimmedText("TargetBucket") is { Length: > 0 } bucket ? bucket : throw XmlValues.Malformed(),
             TargetPrefix = enabled.RequiredText("TargetPrefix"),
             TargetGrants = enabled.Child("TargetGrants") is { } grants ? [.. grants.Allow("Grant").Children.Select(LogGrant.Parse)] : [],
             KeyFormat = enabled.Child("TargetObjectKeyFormat") is { } format ? ParseFormat(format) : null,

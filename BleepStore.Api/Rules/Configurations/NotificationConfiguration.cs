@@ -31,10 +31,10 @@ internal sealed record NotificationConfiguration(ImmutableArray<NotificationTarg
 
         if (targets.DistinctBy(target => target.Id, StringComparer.Ordinal).Count() < targets.Length)
         {
-            throw new S3Exception(S3Errors.InvalidArgument.Because("Same ID used for multiple configurations. IDs must be unique"));
+            throw new S3Exception(S3Errors.InvalidArgument.WithMessage("Same ID used for multiple configurations. IDs must be unique"));
         }
 
-        RefuseOverlaps(targets);
+        RejectOverlaps(targets);
         return new NotificationConfiguration(targets, node.Child("EventBridgeConfiguration") is not null);
     }
 
@@ -53,7 +53,7 @@ internal sealed record NotificationConfiguration(ImmutableArray<NotificationTarg
     }
 
     // Overlapping rules would make the destination of an event ambiguous.
-    private static void RefuseOverlaps(ImmutableArray<NotificationTarget> targets)
+    private static void RejectOverlaps(ImmutableArray<NotificationTarget> targets)
     {
         for (var i = 0; i < targets.Length; i++)
         {
@@ -61,7 +61,7 @@ internal sealed record NotificationConfiguration(ImmutableArray<NotificationTarg
             {
                 if (targets[i].Overlaps(targets[j]))
                 {
-                    throw new S3Exception(S3Errors.InvalidArgument.Because(
+                    throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
                         "Configurations overlap. Configurations on the same bucket cannot share a common event type."));
                 }
             }

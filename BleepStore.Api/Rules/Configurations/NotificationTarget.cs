@@ -53,7 +53,7 @@ internal sealed record NotificationTarget
     public static NotificationTarget Parse(XmlNode node, NotificationKind kind)
     {
         node.Allow("Id", kind.ArnElement, "Event", "Filter");
-        var arn = node.Word(kind.ArnElement) ?? throw XmlValues.Malformed();
+        var arn = node.TrimmedText(kind.ArnElement) ?? throw XmlValues.Malformed();
         if (!kind.IsArn(arn))
         {
             throw new S3Exception(S3Errors.Argument(kind.ArnElement, arn, "The ARN could not be parsed"));
@@ -78,8 +78,8 @@ internal sealed record NotificationTarget
             Id = string.IsNullOrEmpty(id) ? Convert.ToBase64String(RandomNumberGenerator.GetBytes(GeneratedIdBytes)) : id,
             Arn = arn,
             Events = [.. events.Distinct(StringComparer.Ordinal)],
-            Prefix = Only(rules, "prefix"),
-            Suffix = Only(rules, "suffix"),
+            Prefix = FindSingleRule(rules, "prefix"),
+            Suffix = FindSingleRule(rules, "suffix"),
         };
     }
 
@@ -109,10 +109,10 @@ internal sealed record NotificationTarget
     /// <summary>Checks whether any event could match both targets.</summary>
     public bool Overlaps(NotificationTarget other)
         => Events.Any(mine => other.Events.Any(theirs => EventRule.Covers(mine, theirs) || EventRule.Covers(theirs, mine)))
-            && HaveCommon(Prefix, other.Prefix, (text, start) => text.StartsWith(start, StringComparison.Ordinal))
-            && HaveCommon(Suffix, other.Suffix, (text, end) => text.EndsWith(end, StringComparison.Ordinal));
+            && FiltersOverlap(Prefix, other.Prefix, (text, start) => text.StartsWith(start, StringComparison.Ordinal))
+            && FiltersOverlap(Suffix, other.Suffix, (text, end) => text.EndsWith(end, StringComparison.Ordinal));
 
-    private static bool HaveCommon(string? one, string? other, Func<string, string, bool> covers)
+    private static bool FiltersOverlap(string? one, string? other, Func<string, string, bool> covers)
         => one is null || other is null || covers(one, other) || covers(other, one);
 
     private static ImmutableArray<(string Name, string Value)> ParseFilter(XmlNode? filter)
@@ -133,7 +133,7 @@ internal sealed record NotificationTarget
         })];
     }
 
-    private static string? Only(ImmutableArray<(string Name, string Value)> rules, string name)
+    private static string? FindSingleRule(ImmutableArray<(string Name, string Value)> rules, string name)
     {
         var found = rules.Where(rule => rule.Name == name).Select(rule => rule.Value).ToList();
         return found.Count <= 1

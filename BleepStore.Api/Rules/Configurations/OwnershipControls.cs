@@ -23,10 +23,10 @@ internal sealed record OwnershipControls(ObjectOwnership Ownership)
     public static readonly ConfigurationDocument<OwnershipControls> Document = new("ownershipControls", "OwnershipControls", Parse, Write);
 
     /// <summary>Returns the bucket's setting, which defaults to ObjectWriter.</summary>
-    public static ObjectOwnership Of(BucketRecord bucket) => Document.Find(bucket)?.Ownership ?? ObjectOwnership.ObjectWriter;
+    public static ObjectOwnership ForBucket(BucketRecord bucket) => Document.Find(bucket)?.Ownership ?? ObjectOwnership.ObjectWriter;
 
     /// <summary>Parses a setting name, or returns null if it is unknown.</summary>
-    public static ObjectOwnership? Named(string name) => name switch
+    public static ObjectOwnership? ParseName(string name) => name switch
     {
         "ObjectWriter" => ObjectOwnership.ObjectWriter,
         "BucketOwnerPreferred" => ObjectOwnership.BucketOwnerPreferred,
@@ -36,8 +36,8 @@ internal sealed record OwnershipControls(ObjectOwnership Ownership)
 
     private static OwnershipControls Parse(XmlNode node)
         => node.Allow("Rule").Children is [var rule]
-            && rule.Allow("ObjectOwnership").Word("ObjectOwnership") is { } name
-            && Named(name) is { } ownership
+            && rule.Allow("ObjectOwnership").TrimmedText("ObjectOwnership") is { } name
+            && ParseName(name) is { } ownership
                 ? new OwnershipControls(ownership)
                 : throw XmlValues.Malformed();
 

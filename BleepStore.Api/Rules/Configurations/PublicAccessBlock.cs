@@ -16,13 +16,13 @@ internal sealed record PublicAccessBlock(bool BlockPublicAcls, bool IgnorePublic
     public static readonly ConfigurationDocument<PublicAccessBlock> Document = new("publicAccessBlock", "PublicAccessBlockConfiguration", Parse, Write);
 
     /// <summary>Returns the bucket's settings. By default, nothing is blocked.</summary>
-    public static PublicAccessBlock Of(BucketRecord bucket) => Document.Find(bucket) ?? None;
+    public static PublicAccessBlock ForBucket(BucketRecord bucket) => Document.Find(bucket) ?? None;
 
     private static PublicAccessBlock Parse(XmlNode node)
     {
         if (node.Allow("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets").Children is [])
         {
-            throw new S3Exception(S3Errors.InvalidRequest.Because("Must specify at least one configuration."));
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Must specify at least one configuration."));
         }
 
         bool Flag(string name) => node.Flag(name) ?? false;

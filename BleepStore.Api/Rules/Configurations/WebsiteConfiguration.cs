@@ -31,7 +31,7 @@ internal sealed record WebsiteConfiguration
         {
             redirect.Allow("HostName", "Protocol");
             var all = new WebsiteRedirect { HostName = redirect.RequiredText("HostName").Trim(), Protocol = WebsiteRedirect.ReadProtocol(redirect) };
-            all.CheckTexts();
+            all.ValidateCharacters();
             return node.Children.Length == 1
                 ? new WebsiteConfiguration { RedirectAll = all }
                 : throw new S3Exception(S3Errors.Argument(
@@ -116,7 +116,7 @@ internal sealed record RoutingRule
     /// <summary>Checks whether the rule matches a request.</summary>
     /// <param name="key">The requested key.</param>
     /// <param name="errorCode">The HTTP error status, or null if the object has not been read yet.</param>
-    public bool Fits(string key, int? errorCode)
+    public bool Matches(string key, int? errorCode)
         => ErrorCode == errorCode && (KeyPrefix is null || key.StartsWith(KeyPrefix, StringComparison.Ordinal));
 
     public static RoutingRule Parse(XmlNode node)
@@ -130,7 +130,7 @@ internal sealed record RoutingRule
         return new RoutingRule
         {
             KeyPrefix = condition?.ChildText("KeyPrefixEquals"),
-            ErrorCode = condition?.Word("HttpErrorCodeReturnedEquals") is not { } code ? null
+            ErrorCode = condition?.TrimmedText("HttpErrorCodeReturnedEquals") is not { } code ? null
                 : S3Number.TryParse(code, out int number) && number is >= 400 and <= 599 ? number
                 : throw XmlValues.Invalid($"The provided HTTP error code ({code}) is not valid. Valid codes are 4XX or 5XX."),
             Redirect = WebsiteRedirect.Parse(node.Child("Redirect") ?? throw XmlValues.Malformed()),

@@ -37,21 +37,21 @@ internal sealed record WebsiteRedirect
         var redirect = new WebsiteRedirect
         {
             Protocol = ReadProtocol(node),
-            HostName = node.Word("HostName"),
+            HostName = node.TrimmedText("HostName"),
             ReplaceKeyPrefixWith = node.ChildText("ReplaceKeyPrefixWith"),
             ReplaceKeyWith = node.ChildText("ReplaceKeyWith"),
-            HttpRedirectCode = node.Word("HttpRedirectCode") is not { } code ? null
+            HttpRedirectCode = node.TrimmedText("HttpRedirectCode") is not { } code ? null
                 : S3Number.TryParse(code, out int number) && number is > 300 and <= 399 ? number
                 : throw XmlValues.Invalid($"The provided HTTP redirect code ({code}) is not valid. Valid codes are 3XX except 300."),
         };
-        redirect.CheckTexts();
+        redirect.ValidateCharacters();
         return redirect.ReplaceKeyPrefixWith is null || redirect.ReplaceKeyWith is null
             ? redirect
             : throw XmlValues.Invalid("You can only define ReplaceKeyPrefix or ReplaceKey but not both.");
     }
 
     /// <summary>Rejects characters that are invalid in a <c>Location</c> header.</summary>
-    public void CheckTexts()
+    public void ValidateCharacters()
     {
         foreach (var text in (string?[])[HostName, ReplaceKeyPrefixWith, ReplaceKeyWith])
         {
@@ -62,10 +62,10 @@ internal sealed record WebsiteRedirect
         }
     }
 
-    public static string? ReadProtocol(XmlNode node) => node.Word("Protocol") switch
+    public static string? ReadProtocol(XmlNode node) => node.TrimmedText("Protocol") switch
     {
         null => null,
-        "http" or "https" => node.Word("Protocol"),
+        "http" or "https" => node.TrimmedText("Protocol"),
         _ => throw XmlValues.Invalid("Invalid protocol, protocol can be http or https. If not defined the protocol will be selected automatically."),
     };
 

@@ -19,22 +19,22 @@ internal sealed partial class BlobWriter(
     {
         // Even an empty or inline object needs space for its metadata.
         RequireSpace(length ?? 0);
-        return length is null ? WriteUnknownAsync(bucket, key, content, isPart, dataKey, cancellationToken)
-            : WriteFittingAsync(bucket, key, content, length, isPart, dataKey, cancellationToken);
+        return length is null ? WriteUnknownLengthAsync(bucket, key, content, isPart, dataKey, cancellationToken)
+            : WriteInlineOrBlobAsync(bucket, key, content, length, isPart, dataKey, cancellationToken);
     }
 
     // Read one byte past the inline limit to determine whether the body fits inline.
-    private async ValueTask<WrittenContent> WriteUnknownAsync(
+    private async ValueTask<WrittenContent> WriteUnknownLengthAsync(
         string bucket, string key, Stream content, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        var start = await ReadStartAsync(content, inline.Bytes + 1, cancellationToken);
-        await using var continued = new ContinuedStream(start, content);
-        return await WriteFittingAsync(
-            bucket, key, continued, start.Length <= inline.Bytes ? start.Length : null, isPart, dataKey, cancellationToken);
+        var start = await ReadPrefixAsync(content, inline.Bytes + 1, cancellationToken);
+        await using var prefixed = new ReadAheadReplayStream(start, content);
+        return await WriteInlineOrBlobAsync(
+            bucket, key, prefixed, start.Length <= inline.Bytes ? start.Length : null, isPart, dataKey, cancellationToken);
     }
 
     /// <summary>Stores a body inline or as a blob, depending on its length. A body of unknown length is stored as a blob.</summary>
-    private async ValueTask<WrittenContent> WriteFittingAsync(
+    private async ValueTask<WrittenContent> WriteInlineOrBlobAsync(
         string bucket, string key, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
         if (length <= inline.Bytes)
@@ -45,20 +45,20 @@ internal sealed partial class BlobWriter(
         var address = new BlobAddress(bucket, key, ids.Next(), isPart);
         if (dataKey is not null)
         {
-            return await WriteSealedAsync(address, content, length, dataKey, cancellationToken);
+            return await WriteEncryptedAsync(address, content, length, dataKey, cancellationToken);
         }
 
         var blob = await storage.WriteAsync(address, content, length, cancellationToken);
         return new WrittenContent([ToSegment(blob)], default);
     }
 
-    private async ValueTask<WrittenContent> WriteSealedAsync(
+    private async ValueTask<WrittenContent> WriteEncryptedAsync(
         BlobAddress address, Stream content, long? length, DataKey dataKey, CancellationToken cancellationToken)
     {
         using var cipher = dataKey.CreateSegment(address.Id, out var keySalt);
-        await using var sealing = new SealingStream(content, cipher);
-        var blob = await storage.WriteAsync(address with { IsEncrypted = true }, sealing, length is { } known ? SealedLayout.StoredLength(known) : null, cancellationToken);
-        return new WrittenContent([ToSegment(blob) with { Length = SealedLayout.PlainLength(blob.Length), KeySalt = keySalt }], default);
+        await using var encrypting = new EncryptingStream(content, cipher);
+        var blob = await storage.WriteAsync(address with { IsEncrypted = true }, encrypting, length is { } known ? EncryptedLayout.StoredLength(known) : null, cancellationToken);
+        return new WrittenContent([ToSegment(blob) with { Length = EncryptedLayout.PlainLength(blob.Length), KeySalt = keySalt }], default);
     }
 
     /// <summary>Checks whether the backend can copy directly, which requires an unencrypted source blob and a length above the inline limit.</summary>
@@ -90,24 +90,24 @@ internal sealed partial class BlobWriter(
             var outcome = await metadata.ExecuteAsync(command, cancellationToken);
             if (!outcome.IsDone)
             {
-                await DropAsync(content);
+                await DiscardAsync(content);
             }
 
             return outcome;
         }
-        catch (Exception e) when (IsRefusal(e))
+        catch (Exception e) when (IsDefiniteFailure(e))
         {
-            await DropAsync(content);
+            await DiscardAsync(content);
             throw;
         }
     }
 
     /// <summary>Checks whether an exception guarantees that the command was not applied.</summary>
-    public static bool IsRefusal(Exception e)
+    public static bool IsDefiniteFailure(Exception e)
         => e is OperationCanceledException or MetadataBusyException or MetadataFullException or MetadataUnavailableException { OutcomeUnknown: false };
 
     /// <summary>Deletes blobs that will never be referenced. If deletion fails, the orphan sweep handles them. Inline data needs no cleanup.</summary>
-    public async ValueTask DropAsync(WrittenContent content)
+    public async ValueTask DiscardAsync(WrittenContent content)
     {
         foreach (var segment in content.Segments.Where(segment => segment.Kind == SegmentKind.Blob))
         {
@@ -117,7 +117,7 @@ internal sealed partial class BlobWriter(
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                Log.NotDropped(logger, ToBlob(segment).Id, e);
+                Log.DiscardFailed(logger, ToBlob(segment).Id, e);
             }
         }
     }
@@ -127,19 +127,19 @@ internal sealed partial class BlobWriter(
         new BlobId(segment.BlobId),
         segment.Backend,
         segment.Locator,
-        segment.KeySalt.IsEmpty ? segment.Length : SealedLayout.StoredLength(segment.Length),
+        segment.KeySalt.IsEmpty ? segment.Length : EncryptedLayout.StoredLength(segment.Length),
         segment.StoredLength);
 
-    private static async ValueTask<ReadOnlyMemory<byte>> ReadStartAsync(Stream content, int most, CancellationToken cancellationToken)
+    private static async ValueTask<ReadOnlyMemory<byte>> ReadPrefixAsync(Stream content, int maxBytes, CancellationToken cancellationToken)
     {
-        var bytes = new byte[most];
-        return bytes.AsMemory(0, await content.ReadAtLeastAsync(bytes, most, throwOnEndOfStream: false, cancellationToken));
+        var bytes = new byte[maxBytes];
+        return bytes.AsMemory(0, await content.ReadAtLeastAsync(bytes, maxBytes, throwOnEndOfStream: false, cancellationToken));
     }
 
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
         // The space reserved for the checksum also allows a final read at the end of the stream, which triggers the source's validation.
-        var bytes = new byte[length + (dataKey is null ? 0 : SealedLayout.TagBytes) + InlineBody.SealBytes];
+        var bytes = new byte[length + (dataKey is null ? 0 : EncryptedLayout.TagBytes) + InlineBody.ChecksumBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)
         {
@@ -161,8 +161,8 @@ internal sealed partial class BlobWriter(
         }
 
         var id = ids.Next();
-        var keySalt = dataKey is null ? default : Encrypt(id, bytes.AsSpan(0, length + SealedLayout.TagBytes), dataKey);
-        InlineBody.Seal(id, bytes);
+        var keySalt = dataKey is null ? default : Encrypt(id, bytes.AsSpan(0, length + EncryptedLayout.TagBytes), dataKey);
+        InlineBody.WriteChecksum(id, bytes);
         var segment = new Segment(SegmentKind.Inline, id.Value, Backend: "", Locator: "", length, bytes.Length) { KeySalt = keySalt };
         return new WrittenContent([segment], bytes);
     }
@@ -171,7 +171,7 @@ internal sealed partial class BlobWriter(
     private static ReadOnlyMemory<byte> Encrypt(BlobId id, Span<byte> bytes, DataKey dataKey)
     {
         using var cipher = dataKey.CreateSegment(id, out var keySalt);
-        cipher.Seal(0, isLast: true, bytes[..^SealedLayout.TagBytes], bytes);
+        cipher.Encrypt(0, isLast: true, bytes[..^EncryptedLayout.TagBytes], bytes);
         return keySalt;
     }
 
@@ -189,6 +189,6 @@ internal sealed partial class BlobWriter(
     private static partial class Log
     {
         [LoggerMessage(1101, LogLevel.Warning, "Failed to delete blob {Blob} of a rejected request; leaving it for the orphan sweep")]
-        public static partial void NotDropped(ILogger logger, BlobId blob, Exception exception);
+        public static partial void DiscardFailed(ILogger logger, BlobId blob, Exception exception);
     }
 }

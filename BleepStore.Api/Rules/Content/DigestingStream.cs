@@ -4,7 +4,7 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>Computes the MD5 and checksum of data as it is read. Used for server-side copies.</summary>
-internal sealed class DigestingStream(Stream source, ChecksumAlgorithm algorithm) : ForwardStream
+internal sealed class DigestingStream(Stream source, ChecksumAlgorithm algorithm) : ReadOnlyStream
 {
     private readonly Md5Digest _md5 = new();
     private readonly RunningChecksum _checksum = RunningChecksum.Create(algorithm);

@@ -16,16 +16,16 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
     private const long DefaultMinFree = 1L << 30;
     private const int DefaultMinFreePercent = 2;
 
-    private static readonly TimeSpan Freshness = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(1);
 
-    private Room? _room;
+    private SpaceBudget? _budget;
 
     /// <summary>Creates a guard for a store. Backends without a local path are limited only by their own capacity.</summary>
-    public static FreeSpaceGuard Of(
+    public static FreeSpaceGuard Create(
         IObjectStorage storage, string? storagePath, IMetadataStore metadata, string? metadataPath, long? minFree, TimeProvider time)
         => new(
-            () => storagePath is null ? new DiskSpace(storage.FreeBytes, Total: null) : DiskSpace.Of(storagePath, storage.FreeBytes),
-            () => metadataPath is null ? new DiskSpace(metadata.FreeBytes, Total: null) : DiskSpace.Of(metadataPath, metadata.FreeBytes),
+            () => storagePath is null ? new DiskSpace(storage.FreeBytes, Total: null) : DiskSpace.Measure(storagePath, storage.FreeBytes),
+            () => metadataPath is null ? new DiskSpace(metadata.FreeBytes, Total: null) : DiskSpace.Measure(metadataPath, metadata.FreeBytes),
             minFree,
             time);
 
@@ -35,18 +35,18 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
     /// </summary>
     public bool CanAddBytes(long bytes)
     {
-        if (_room is { } room && time.GetElapsedTime(room.SeenAt) < Freshness && room.TryTake(bytes))
+        if (_budget is { } budget && time.GetElapsedTime(budget.MeasuredAt) < CacheDuration && budget.TryReserve(bytes))
         {
             return true;
         }
 
         // Admitted writes may have failed or been deleted, so measure again before rejecting.
-        return Look().TryTake(bytes);
+        return Measure().TryReserve(bytes);
     }
 
-    private Room Look() => _room = new Room(RoomIn(blobSpace()), RoomIn(metadataSpace()), time.GetTimestamp());
+    private SpaceBudget Measure() => _budget = new SpaceBudget(GetUsableBytes(blobSpace()), GetUsableBytes(metadataSpace()), time.GetTimestamp());
 
-    private long RoomIn(DiskSpace space)
+    private long GetUsableBytes(DiskSpace space)
     {
         if (space.Free is not { } free)
         {
@@ -58,20 +58,20 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
         return free - reserve;
     }
 
-    private sealed class Room(long forBlobs, long forMetadata, long seenAt)
+    private sealed class SpaceBudget(long forBlobs, long forMetadata, long seenAt)
     {
-        private long _left = forBlobs;
+        private long _remaining = forBlobs;
 
-        public long SeenAt => seenAt;
+        public long MeasuredAt => seenAt;
 
-        public bool TryTake(long bytes)
+        public bool TryReserve(long bytes)
         {
-            if (forMetadata < 0 || bytes > Volatile.Read(ref _left))
+            if (forMetadata < 0 || bytes > Volatile.Read(ref _remaining))
             {
                 return false;
             }
 
-            Interlocked.Add(ref _left, -bytes);
+            Interlocked.Add(ref _remaining, -bytes);
             return true;
         }
     }
@@ -83,7 +83,7 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
 internal readonly record struct DiskSpace(long? Free, long? Total)
 {
     /// <summary>Measures the file system that contains an existing path.</summary>
-    public static DiskSpace Of(string path, long? free)
+    public static DiskSpace Measure(string path, long? free)
     {
         try
         {

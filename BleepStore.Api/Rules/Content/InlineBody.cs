@@ -11,35 +11,35 @@ namespace BleepStore.Api.Rules.Content;
 internal static class InlineBody
 {
     /// <summary>The checksum size in bytes.</summary>
-    public const int SealBytes = 4;
+    public const int ChecksumBytes = 4;
 
     private const int BlobIdBytes = 16;
 
-    /// <summary>Writes the checksum to the last <see cref="SealBytes"/> bytes of <paramref name="bytes"/>.</summary>
-    public static void Seal(BlobId id, Span<byte> bytes)
-        => BinaryPrimitives.WriteUInt32LittleEndian(bytes[^SealBytes..], Checksum(id, bytes[..^SealBytes]));
+    /// <summary>Writes the checksum to the last <see cref="ChecksumBytes"/> bytes of <paramref name="bytes"/>.</summary>
+    public static void WriteChecksum(BlobId id, Span<byte> bytes)
+        => BinaryPrimitives.WriteUInt32LittleEndian(bytes[^ChecksumBytes..], Checksum(id, bytes[..^ChecksumBytes]));
 
     /// <summary>Verifies a stored row and returns its data.</summary>
-    /// <param name="sealedBytes">The stored data, including the checksum.</param>
+    /// <param name="stored">The stored data, including the checksum.</param>
     /// <param name="length">The expected length, excluding the checksum.</param>
     /// <exception cref="BlobCorruptException">The length or checksum does not match.</exception>
-    public static ReadOnlyMemory<byte> Open(BlobId id, ReadOnlyMemory<byte> sealedBytes, long length)
+    public static ReadOnlyMemory<byte> Verify(BlobId id, ReadOnlyMemory<byte> stored, long length)
     {
-        if (sealedBytes.Length != length + SealBytes)
+        if (stored.Length != length + ChecksumBytes)
         {
-            throw new BlobCorruptException(id, $"inline data has {sealedBytes.Length} bytes instead of {length + SealBytes}");
+            throw new BlobCorruptException(id, $"inline data has {stored.Length} bytes instead of {length + ChecksumBytes}");
         }
 
-        var plain = sealedBytes[..^SealBytes];
-        return BinaryPrimitives.ReadUInt32LittleEndian(sealedBytes.Span[^SealBytes..]) == Checksum(id, plain.Span)
+        var plain = stored[..^ChecksumBytes];
+        return BinaryPrimitives.ReadUInt32LittleEndian(stored.Span[^ChecksumBytes..]) == Checksum(id, plain.Span)
             ? plain
             : throw new BlobCorruptException(id, "checksum mismatch in inline data");
     }
 
     private static uint Checksum(BlobId id, ReadOnlySpan<byte> plain)
     {
-        Span<byte> place = stackalloc byte[BlobIdBytes];
-        BinaryPrimitives.WriteUInt128BigEndian(place, id.Value);
-        return Crc32C.Append(Crc32C.Append(0, place), plain);
+        Span<byte> idBytes = stackalloc byte[BlobIdBytes];
+        BinaryPrimitives.WriteUInt128BigEndian(idBytes, id.Value);
+        return Crc32C.Append(Crc32C.Append(0, idBytes), plain);
     }
 }

@@ -6,7 +6,7 @@ namespace BleepStore.Api.Rules.Content;
 internal sealed record InlineLimit(int Bytes)
 {
     /// <summary>Caps the configured threshold at the engine's limit. The result is 0 if the engine cannot store inline data.</summary>
-    /// <param name="wanted">The configured threshold in bytes.</param>
+    /// <param name="configured">The configured threshold in bytes.</param>
     /// <param name="engineBytes">The engine's maximum inline payload per command.</param>
-    public static InlineLimit Of(long wanted, int engineBytes) => new((int)Math.Clamp(engineBytes - InlineBody.SealBytes - SealedLayout.TagBytes, 0, wanted));
+    public static InlineLimit Create(long configured, int engineBytes) => new((int)Math.Clamp(engineBytes - InlineBody.ChecksumBytes - EncryptedLayout.TagBytes, 0, configured));
 }

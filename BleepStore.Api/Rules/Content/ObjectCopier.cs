@@ -20,7 +20,7 @@ internal sealed class ObjectCopier(ObjectReader reader, BlobWriter blobs)
     public async ValueTask<CopiedContent> CopyAsync(
         ObjectRecord source, long offset, long length, string bucket, string key, ChecksumAlgorithm algorithm, bool isPart, CopyKeys keys, CancellationToken cancellationToken)
     {
-        if (!isPart && keys.Target is null && length == source.Size && IsKnown(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length))
+        if (!isPart && keys.Target is null && length == source.Size && FindReusableChecksum(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length))
         {
             // The source is a single blob with known digests, so the backend can verify and copy it directly.
             var copied = await blobs.CopyAsync(bucket, key, source.Segments[0], 0, length, isPart, cancellationToken);
@@ -31,10 +31,10 @@ internal sealed class ObjectCopier(ObjectReader reader, BlobWriter blobs)
         var written = await blobs.WriteAsync(bucket, key, content, length, isPart, keys.Target, cancellationToken);
         var checksum = new ChecksumRecord((int)algorithm, (int)ChecksumType.FullObject, content.FinishChecksum());
         var md5 = content.FinishMd5();
-        return new CopiedContent(written, keys.Target?.ETagOf(md5) ?? Convert.ToHexStringLower(md5), checksum);
+        return new CopiedContent(written, keys.Target?.ComputeETag(md5) ?? Convert.ToHexStringLower(md5), checksum);
     }
 
-    private static ChecksumRecord? IsKnown(ObjectRecord source, ChecksumAlgorithm algorithm)
+    private static ChecksumRecord? FindReusableChecksum(ObjectRecord source, ChecksumAlgorithm algorithm)
         => source is { UploadId: null, Segments: [_], Checksum: { } checksum }
             && checksum.Algorithm == (int)algorithm && checksum.Type == (int)ChecksumType.FullObject
                 ? checksum

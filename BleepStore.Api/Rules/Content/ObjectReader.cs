@@ -89,13 +89,13 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     /// <exception cref="BlobCorruptException">The segment's data is missing or corrupt.</exception>
     public async ValueTask<Stream> OpenSegmentAsync(Segment segment, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
         => segment.Kind == SegmentKind.Inline ? Open(segment, await FindRowAsync(segment, cancellationToken), offset, length, dataKey)
-            : dataKey is not null || !segment.KeySalt.IsEmpty ? await OpenSealedAsync(segment, offset, length, dataKey, cancellationToken)
-            : await storage.OpenAsync(BlobWriter.ToBlob(segment), offset, length, cancellationToken) ?? throw Absent(segment);
+            : dataKey is not null || !segment.KeySalt.IsEmpty ? await OpenEncryptedAsync(segment, offset, length, dataKey, cancellationToken)
+            : await storage.OpenAsync(BlobWriter.ToBlob(segment), offset, length, cancellationToken) ?? throw MissingData(segment);
 
     /// <summary>Returns the data key for an integrity check, or null if the object is unencrypted, uses SSE-C or has an unavailable key.</summary>
     /// <exception cref="InvalidDataException">The encryption record is corrupt.</exception>
-    public ValueTask<DataKey?> FindOwnKeyAsync(EncryptionRecord? encryption, CancellationToken cancellationToken)
-        => keys is null || encryption is null ? ValueTask.FromResult<DataKey?>(null) : keys.FindOwnAsync(encryption, cancellationToken);
+    public ValueTask<DataKey?> FindServerManagedKeyAsync(EncryptionRecord? encryption, CancellationToken cancellationToken)
+        => keys is null || encryption is null ? ValueTask.FromResult<DataKey?>(null) : keys.FindServerManagedAsync(encryption, cancellationToken);
 
     /// <summary>Opens a segment without decrypting it. Only storage checksums are verified.</summary>
     /// <exception cref="BlobCorruptException">The segment's data is missing or corrupt.</exception>
@@ -103,19 +103,19 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     {
         var blob = BlobWriter.ToBlob(segment);
         return segment.Kind == SegmentKind.Inline
-            ? ToStream(InlineBody.Open(blob.Id, await FindRowAsync(segment, cancellationToken), blob.Length).Slice((int)offset, (int)length))
-            : await storage.OpenAsync(blob, offset, length, cancellationToken) ?? throw Absent(segment);
+            ? ToStream(InlineBody.Verify(blob.Id, await FindRowAsync(segment, cancellationToken), blob.Length).Slice((int)offset, (int)length))
+            : await storage.OpenAsync(blob, offset, length, cancellationToken) ?? throw MissingData(segment);
     }
 
-    private async ValueTask<Stream> OpenSealedAsync(Segment segment, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
+    private async ValueTask<Stream> OpenEncryptedAsync(Segment segment, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
     {
         var blob = BlobWriter.ToBlob(segment);
-        var (storedOffset, storedLength) = OpeningStream.StoredRange(segment.Length, offset, length);
-        var stored = await storage.OpenAsync(blob, storedOffset, storedLength, cancellationToken) ?? throw Absent(segment);
+        var (storedOffset, storedLength) = DecryptingStream.StoredRange(segment.Length, offset, length);
+        var stored = await storage.OpenAsync(blob, storedOffset, storedLength, cancellationToken) ?? throw MissingData(segment);
         try
         {
 #pragma warning disable CA2000 // The stream takes ownership of the source and cipher.
-            return OpeningStream.Open(stored, CipherOf(segment, dataKey), blob.Id, segment.Length, offset, length);
+            return DecryptingStream.Open(stored, CreateCipher(segment, dataKey), blob.Id, segment.Length, offset, length);
 #pragma warning restore CA2000
         }
         catch
@@ -125,17 +125,17 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         }
     }
 
-    private static SegmentCipher CipherOf(Segment segment, DataKey? dataKey)
+    private static SegmentCipher CreateCipher(Segment segment, DataKey? dataKey)
         => (dataKey ?? throw new InvalidOperationException("A data key is required to read an encrypted segment."))
             .OpenSegment(new BlobId(segment.BlobId), segment.KeySalt.Span);
 
     private async ValueTask<ReadOnlyMemory<byte>> FindRowAsync(Segment segment, CancellationToken cancellationToken)
-        => await metadata.FindInlineBodyAsync(segment.BlobId, cancellationToken) ?? throw Absent(segment);
+        => await metadata.FindInlineBodyAsync(segment.BlobId, cancellationToken) ?? throw MissingData(segment);
 
     private static MemoryStream Open(Segment segment, ReadOnlyMemory<byte> row, long offset, long length, DataKey? dataKey)
     {
         var blob = BlobWriter.ToBlob(segment);
-        var bytes = InlineBody.Open(blob.Id, row, blob.Length);
+        var bytes = InlineBody.Verify(blob.Id, row, blob.Length);
         if (dataKey is not null || !segment.KeySalt.IsEmpty)
         {
             bytes = Decrypt(segment, bytes, dataKey);
@@ -144,18 +144,18 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return ToStream(bytes.Slice((int)offset, (int)length));
     }
 
-    private static byte[] Decrypt(Segment segment, ReadOnlyMemory<byte> sealedBytes, DataKey? dataKey)
+    private static byte[] Decrypt(Segment segment, ReadOnlyMemory<byte> ciphertext, DataKey? dataKey)
     {
-        using var cipher = CipherOf(segment, dataKey);
+        using var cipher = CreateCipher(segment, dataKey);
         var plain = new byte[segment.Length];
-        return cipher.TryOpen(0, isLast: true, sealedBytes.Span, plain)
+        return cipher.TryDecrypt(0, isLast: true, ciphertext.Span, plain)
             ? plain
             : throw new BlobCorruptException(new BlobId(segment.BlobId), "inline data failed authentication");
     }
 
     private static MemoryStream ToStream(ReadOnlyMemory<byte> bytes) => new(bytes.ToArray(), writable: false);
 
-    private static BlobCorruptException Absent(Segment segment) => new(new BlobId(segment.BlobId), "data is missing", isAbsent: true);
+    private static BlobCorruptException MissingData(Segment segment) => new(new BlobId(segment.BlobId), "data is missing", isAbsent: true);
 
     private static SegmentSlice? Slice(Segment segment, long position, long offset, long end)
     {

@@ -10,7 +10,7 @@ internal static class OriginalTime
     public const string Header = "x-bleepstore-original-time";
 
     /// <summary>Returns the header's timestamp if it is in the past and the caller is root; otherwise, the current time.</summary>
-    public static DateTimeOffset Of(S3Request request, TimeProvider time)
+    public static DateTimeOffset Resolve(S3Request request, TimeProvider time)
     {
         var now = time.GetUtcNow();
         return request.Verified.Caller is Caller.Account { IsRoot: true } && request.Header(Header) is { } text

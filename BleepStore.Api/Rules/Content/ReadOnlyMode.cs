@@ -6,7 +6,7 @@ namespace BleepStore.Api.Rules.Content;
 internal sealed record ReadOnlyMode(bool IsEnabled)
 {
     /// <summary>A 403 rather than a 503, so that clients fail at once instead of retrying.</summary>
-    public static S3Error Error => S3Errors.AccessDenied.Because("The server is in read-only mode.");
+    public static S3Error Error => S3Errors.AccessDenied.WithMessage("The server is in read-only mode.");
 
     public bool Rejects(string method) => IsEnabled && method is not ("GET" or "HEAD");
 }

@@ -4,7 +4,7 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>Concatenates segment slices, opening each one on demand.</summary>
-internal sealed class SegmentedStream(ObjectReader reader, IAsyncEnumerable<SegmentSlice> slices, DataKey? dataKey) : ForwardStream
+internal sealed class SegmentedStream(ObjectReader reader, IAsyncEnumerable<SegmentSlice> slices, DataKey? dataKey) : ReadOnlyStream
 {
     private readonly IAsyncEnumerator<SegmentSlice> _slices = slices.GetAsyncEnumerator();
     private Stream? _current;

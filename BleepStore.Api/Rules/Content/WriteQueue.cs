@@ -32,54 +32,54 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
     public const string Header = "x-bleepstore-task-id";
 
     private const int IdLength = 16;
-    private const int MostAccepted = 10_000;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private const int Capacity = 10_000;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
-    private readonly Channel<Accepted> _accepted = Channel.CreateBounded<Accepted>(MostAccepted);
-    private readonly ConcurrentDictionary<Task, bool> _open = new();
+    private readonly Channel<QueueItem> _queue = Channel.CreateBounded<QueueItem>(Capacity);
+    private readonly ConcurrentDictionary<Task, bool> _pending = new();
 
     /// <summary>Commits or enqueues an object. Returns a task ID if the write will complete asynchronously.</summary>
     /// <param name="write">The command that references the data.</param>
     /// <param name="content">The object data.</param>
-    /// <param name="mayFollow">Whether the operation can respond with 202 Accepted.</param>
-    public async ValueTask<(WriteOutcome Outcome, string? TaskId)> CommitAsync(PutObject write, WrittenContent content, bool mayFollow, CancellationToken cancellationToken)
+    /// <param name="canDefer">Whether the operation can respond with 202 Accepted.</param>
+    public async ValueTask<(WriteOutcome Outcome, string? TaskId)> CommitAsync(PutObject write, WrittenContent content, bool canDefer, CancellationToken cancellationToken)
     {
         if (settings.Mode == WriteMode.WriteThrough)
         {
             return (await blobs.CommitAsync(metadata, write, content, cancellationToken), null);
         }
 
-        var accepted = new Accepted(RandomNumberGenerator.GetBytes(IdLength), write, content);
+        var item = new QueueItem(RandomNumberGenerator.GetBytes(IdLength), write, content);
         try
         {
-            await metadata.ExecuteAsync(new EnqueueWrite { Time = write.Time, Id = accepted.Id, Write = write }, cancellationToken);
+            await metadata.ExecuteAsync(new EnqueueWrite { Time = write.Time, Id = item.Id, Write = write }, cancellationToken);
         }
-        catch (Exception e) when (BlobWriter.IsRefusal(e))
+        catch (Exception e) when (BlobWriter.IsDefiniteFailure(e))
         {
-            await blobs.DropAsync(content);
+            await blobs.DiscardAsync(content);
             throw;
         }
         catch (IOException)
         {
             // The enqueue may have succeeded. Schedule the write now so that it cannot be applied after later writes.
-            await TakeAsync(accepted);
+            await ScheduleAsync(item);
             throw;
         }
 
-        await TakeAsync(accepted);
+        await ScheduleAsync(item);
 
         // Clients treat 202 as success, so a conditional write must be decided before the response.
-        return mayFollow && settings.Mode == WriteMode.Async && write.Condition == WriteCondition.None
-            ? (new WriteOutcome(WriteStatus.Waiting), Convert.ToHexStringLower(accepted.Id))
-            : (await accepted.Ended.Task.WaitAsync(cancellationToken), null);
+        return canDefer && settings.Mode == WriteMode.Async && write.Condition == WriteCondition.None
+            ? (new WriteOutcome(WriteStatus.Waiting), Convert.ToHexStringLower(item.Id))
+            : (await item.Completion.Task.WaitAsync(cancellationToken), null);
     }
 
     /// <summary>Waits for all previously queued writes, because the next request may depend on them.</summary>
-    public async ValueTask SettleAsync(CancellationToken cancellationToken)
+    public async ValueTask WaitForPendingAsync(CancellationToken cancellationToken)
     {
-        if (settings.Mode != WriteMode.WriteThrough && !_open.IsEmpty)
+        if (settings.Mode != WriteMode.WriteThrough && !_pending.IsEmpty)
         {
-            await Task.WhenAll(_open.Keys).WaitAsync(cancellationToken);
+            await Task.WhenAll(_pending.Keys).WaitAsync(cancellationToken);
         }
     }
 
@@ -95,12 +95,12 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
     /// <summary>Drains the queue before requests are served, preserving write order across restarts.</summary>
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
-        await RunLeftAsync(metadata, time, cancellationToken);
+        await RecoverAsync(metadata, time, cancellationToken);
         await base.StartAsync(cancellationToken);
     }
 
     /// <summary>Applies writes left in the queue by other processes. The orphan sweep handles the data of rejected writes.</summary>
-    public static async ValueTask RunLeftAsync(IMetadataStore metadata, TimeProvider time, CancellationToken cancellationToken)
+    public static async ValueTask RecoverAsync(IMetadataStore metadata, TimeProvider time, CancellationToken cancellationToken)
     {
         while ((await metadata.ExecuteAsync(new RunWrites { Time = time.GetUtcNow() }, cancellationToken)).Length > 0)
         {
@@ -112,11 +112,11 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Task.Yield();
-        var batch = new List<Accepted>(RunWrites.Limit);
-        while (await _accepted.Reader.WaitToReadAsync(stoppingToken))
+        var batch = new List<QueueItem>(RunWrites.Limit);
+        while (await _queue.Reader.WaitToReadAsync(stoppingToken))
         {
             batch.Clear();
-            while (batch.Count < RunWrites.Limit && _accepted.Reader.TryRead(out var next))
+            while (batch.Count < RunWrites.Limit && _queue.Reader.TryRead(out var next))
             {
                 batch.Add(next);
             }
@@ -125,16 +125,16 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         }
     }
 
-    private ValueTask TakeAsync(Accepted accepted)
+    private ValueTask ScheduleAsync(QueueItem item)
     {
-        _open.TryAdd(accepted.Ended.Task, true);
-        return _accepted.Writer.WriteAsync(accepted, CancellationToken.None);
+        _pending.TryAdd(item.Completion.Task, true);
+        return _queue.Writer.WriteAsync(item, CancellationToken.None);
     }
 
     /// <summary>Applies a batch, retrying until it succeeds. Retries are safe because queued writes are ordered and idempotent.</summary>
-    private async Task RunAsync(List<Accepted> batch, CancellationToken cancellationToken)
+    private async Task RunAsync(List<QueueItem> batch, CancellationToken cancellationToken)
     {
-        ImmutableArray<ReadOnlyMemory<byte>> ids = [.. batch.Select(accepted => (ReadOnlyMemory<byte>)accepted.Id)];
+        ImmutableArray<ReadOnlyMemory<byte>> ids = [.. batch.Select(item => (ReadOnlyMemory<byte>)item.Id)];
         while (true)
         {
             try
@@ -142,42 +142,42 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
                 var outcomes = await metadata.ExecuteAsync(new RunWrites { Time = time.GetUtcNow(), Ids = ids }, cancellationToken);
                 for (var index = 0; index < batch.Count; index++)
                 {
-                    await EndAsync(batch[index], outcomes[index] ?? new WriteOutcome(WriteStatus.ObjectChanged));
+                    await CompleteAsync(batch[index], outcomes[index] ?? new WriteOutcome(WriteStatus.ObjectChanged));
                 }
 
                 return;
             }
             catch (IOException e)
             {
-                Log.TriedAgain(logger, batch.Count, e.Message);
-                await Task.Delay(Pause, time, cancellationToken);
+                Log.Retrying(logger, batch.Count, e.Message);
+                await Task.Delay(RetryDelay, time, cancellationToken);
             }
         }
     }
 
-    private async ValueTask EndAsync(Accepted accepted, WriteOutcome outcome)
+    private async ValueTask CompleteAsync(QueueItem item, WriteOutcome outcome)
     {
         if (outcome.IsDone)
         {
-            events.Made(accepted.Write.Event);
+            events.OnCommitted(item.Write.Event);
         }
         else
         {
-            await blobs.DropAsync(accepted.Content);
+            await blobs.DiscardAsync(item.Content);
         }
 
-        _open.TryRemove(accepted.Ended.Task, out _);
-        accepted.Ended.TrySetResult(outcome);
+        _pending.TryRemove(item.Completion.Task, out _);
+        item.Completion.TrySetResult(outcome);
     }
 
-    private sealed record Accepted(byte[] Id, PutObject Write, WrittenContent Content)
+    private sealed record QueueItem(byte[] Id, PutObject Write, WrittenContent Content)
     {
-        public TaskCompletionSource<WriteOutcome> Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<WriteOutcome> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
     private static partial class Log
     {
         [LoggerMessage(1261, LogLevel.Warning, "Failed to apply {Count} queued writes; retrying: {Reason}")]
-        public static partial void TriedAgain(ILogger logger, int count, string reason);
+        public static partial void Retrying(ILogger logger, int count, string reason);
     }
 }

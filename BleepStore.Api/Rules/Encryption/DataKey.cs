@@ -23,19 +23,19 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
     private static ReadOnlySpan<byte> Purpose => "bleepstore segment 1"u8;
 
     /// <summary>Computes the ETag: the MD5 for SSE-S3, or an HMAC of the MD5 that does not reveal the content for other modes.</summary>
-    public string ETagOf(ReadOnlySpan<byte> md5)
+    public string ComputeETag(ReadOnlySpan<byte> md5)
         => Convert.ToHexStringLower(eTagKey is null ? md5 : HMACSHA256.HashData(eTagKey, md5).AsSpan(0, Md5Bytes));
 
     /// <summary>Creates a cipher for a new segment and the <c>KeySalt</c> value to store with it.</summary>
     public SegmentCipher CreateSegment(BlobId id, out ReadOnlyMemory<byte> keySalt)
     {
-        var kept = new byte[SaltBytes + CommitmentBytes];
-        RandomNumberGenerator.Fill(kept.AsSpan(0, SaltBytes));
+        var saltAndCommitment = new byte[SaltBytes + CommitmentBytes];
+        RandomNumberGenerator.Fill(saltAndCommitment.AsSpan(0, SaltBytes));
         Span<byte> derived = stackalloc byte[SizeBytes + CommitmentBytes];
-        Derive(id, kept.AsSpan(0, SaltBytes), derived);
-        derived[SizeBytes..].CopyTo(kept.AsSpan(SaltBytes));
-        keySalt = kept;
-        return Take(derived);
+        Derive(id, saltAndCommitment.AsSpan(0, SaltBytes), derived);
+        derived[SizeBytes..].CopyTo(saltAndCommitment.AsSpan(SaltBytes));
+        keySalt = saltAndCommitment;
+        return CreateCipher(derived);
     }
 
     /// <summary>Re-creates the cipher for an existing segment.</summary>
@@ -57,7 +57,7 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
         Span<byte> derived = stackalloc byte[SizeBytes + CommitmentBytes];
         Derive(originalId, keySalt[..SaltBytes], derived);
         return CryptographicOperations.FixedTimeEquals(derived[SizeBytes..], keySalt[SaltBytes..])
-            ? Take(derived)
+            ? CreateCipher(derived)
             : throw new BlobCorruptException(id, "segment key does not match the object's data key");
     }
 
@@ -80,7 +80,7 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
 
     public override string ToString() => "data key";
 
-    private static SegmentCipher Take(Span<byte> derived)
+    private static SegmentCipher CreateCipher(Span<byte> derived)
     {
         var cipher = new SegmentCipher(derived[..SizeBytes]);
         CryptographicOperations.ZeroMemory(derived);

@@ -27,18 +27,18 @@ internal static class EncryptionHeaders
 
     public const string SseS3 = "AES256";
     public const string SseKms = "aws:kms";
-    public const string SseKmsTwice = "aws:kms:dsse";
+    public const string DsseKms = "aws:kms:dsse";
 
-    private const string Requests = "Requests specifying Server Side Encryption with Customer provided keys must ";
+    private const string SseCMessagePrefix = "Requests specifying Server Side Encryption with Customer provided keys must ";
 
     /// <summary>SSE-C headers, for the OpenAPI document.</summary>
-    public static readonly ImmutableArray<string> OfCustomerKey = [CustomerAlgorithm, CustomerKeyValue, CustomerKeyMd5];
+    public static readonly ImmutableArray<string> CustomerKeyHeaders = [CustomerAlgorithm, CustomerKeyValue, CustomerKeyMd5];
 
     /// <summary>SSE-C headers for a copy source, for the OpenAPI document.</summary>
-    public static readonly ImmutableArray<string> OfSource = [SourceCustomerAlgorithm, SourceCustomerKey, SourceCustomerKeyMd5];
+    public static readonly ImmutableArray<string> SourceHeaders = [SourceCustomerAlgorithm, SourceCustomerKey, SourceCustomerKeyMd5];
 
     /// <summary>All encryption headers for writes, for the OpenAPI document.</summary>
-    public static readonly ImmutableArray<string> OfWrite = [Algorithm, KmsKeyId, Context, BucketKeyEnabled, .. OfCustomerKey];
+    public static readonly ImmutableArray<string> WriteHeaders = [Algorithm, KmsKeyId, Context, BucketKeyEnabled, .. CustomerKeyHeaders];
 
     /// <summary>Parses the encryption requested for a write, or returns null if none is specified.</summary>
     /// <param name="field">Value of a header or form field by its name; null when absent.</param>
@@ -47,22 +47,22 @@ internal static class EncryptionHeaders
     public static EncryptionRequest? Read(Func<string, string?> field, bool isSecure)
     {
         var algorithm = field(Algorithm);
-        var isCustomers = field(CustomerAlgorithm) is not null || field(CustomerKeyValue) is not null || field(CustomerKeyMd5) is not null;
-        if (isCustomers && algorithm is not null)
+        var isSseC = field(CustomerAlgorithm) is not null || field(CustomerKeyValue) is not null || field(CustomerKeyMd5) is not null;
+        if (isSseC && algorithm is not null)
         {
-            throw Refused("Server Side Encryption with Customer provided key is incompatible with the encryption method specified", Algorithm, algorithm);
+            throw InvalidArgument("Server Side Encryption with Customer provided key is incompatible with the encryption method specified", Algorithm, algorithm);
         }
 
         var (keyId, context, bucketKey) = (field(KmsKeyId), field(Context), ReadFlag(field(BucketKeyEnabled)));
         if (algorithm is null or SseS3 && (keyId ?? context) is { } stray)
         {
-            throw Refused(
+            throw InvalidArgument(
                 "Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms",
                 keyId is not null ? KmsKeyId : Context,
                 stray);
         }
 
-        return isCustomers ? new EncryptionRequest(EncryptionMode.SseC) { CustomerKey = ReadCustomerKey(field, isSecure) }
+        return isSseC ? new EncryptionRequest(EncryptionMode.SseC) { CustomerKey = ReadCustomerKey(field, isSecure) }
             : algorithm switch
             {
                 null => null,
@@ -72,10 +72,10 @@ internal static class EncryptionHeaders
                     KeyId = CheckKeyId(keyId),
                     Context = CheckContext(context),
                     BucketKeyEnabled = bucketKey ?? false,
-                    SaysBucketKey = bucketKey is not null,
+                    IsBucketKeySpecified = bucketKey is not null,
                 },
-                SseKmsTwice => throw new S3Exception(S3Errors.NotImplemented.With("Header", Algorithm)),
-                _ => throw Refused("The encryption method specified is not supported", Algorithm, algorithm),
+                DsseKms => throw new S3Exception(S3Errors.NotImplemented.With("Header", Algorithm)),
+                _ => throw InvalidArgument("The encryption method specified is not supported", Algorithm, algorithm),
             };
     }
 
@@ -88,9 +88,9 @@ internal static class EncryptionHeaders
 
     /// <summary>Parses the SSE-C key for a read, or returns null if there is none.</summary>
     /// <exception cref="S3Exception">AccessDenied if the key's MD5 is missing, or an error from <see cref="ReadCustomerKey"/>.</exception>
-    public static CustomerKey? ReadKeyOfRead(Func<string, string?> field, bool isSecure)
+    public static CustomerKey? ReadDecryptionKey(Func<string, string?> field, bool isSecure)
         => isSecure && field(CustomerAlgorithm) == SseS3 && field(CustomerKeyValue) is not null && field(CustomerKeyMd5) is null
-            ? throw new S3Exception(S3Errors.AccessDenied.Because(Requests + "provide the client calculated MD5 of the secret key."))
+            ? throw new S3Exception(S3Errors.AccessDenied.WithMessage(SseCMessagePrefix + "provide the client calculated MD5 of the secret key."))
             : ReadCustomerKey(field, isSecure);
 
     /// <summary>Parses the SSE-C key for a copy source, or returns null if there is none.</summary>
@@ -101,13 +101,13 @@ internal static class EncryptionHeaders
     /// <summary>Rejects encryption headers that are valid only when creating an object.</summary>
     /// <param name="mayRepeat">Encryption settings that the headers may repeat, as mc does when it completes an upload.</param>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
-    public static void RefuseOnOthers(Func<string, string?> field, EncryptionRecord? mayRepeat = null)
+    public static void RejectWriteHeaders(Func<string, string?> field, EncryptionRecord? mayRepeat = null)
     {
         foreach (var name in (ReadOnlySpan<string>)[Algorithm, KmsKeyId, Context, BucketKeyEnabled])
         {
             if (field(name) is { } value && !Repeats(mayRepeat, name, value))
             {
-                throw Refused($"{name} header is not supported for this operation.", name, value);
+                throw InvalidArgument($"{name} header is not supported for this operation.", name, value);
             }
         }
     }
@@ -132,12 +132,12 @@ internal static class EncryptionHeaders
 
         if (!isSecure)
         {
-            throw new S3Exception(S3Errors.InvalidRequest.Because(Requests + "be made over a secure connection."));
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage(SseCMessagePrefix + "be made over a secure connection."));
         }
 
         if (algorithm is null)
         {
-            throw Refused(Requests + "provide a valid encryption algorithm.");
+            throw InvalidArgument(SseCMessagePrefix + "provide a valid encryption algorithm.");
         }
 
         if (algorithm != SseS3)
@@ -147,23 +147,23 @@ internal static class EncryptionHeaders
 
         if (key is null)
         {
-            throw Refused(Requests + "provide an appropriate secret key.");
+            throw InvalidArgument(SseCMessagePrefix + "provide an appropriate secret key.");
         }
 
         if (md5 is null)
         {
-            throw Refused(Requests + "provide the client calculated MD5 of the secret key.");
+            throw InvalidArgument(SseCMessagePrefix + "provide the client calculated MD5 of the secret key.");
         }
 
         if (FromBase64(key) is not { } bytes)
         {
-            throw Refused("The secret key was invalid for the specified algorithm.");
+            throw InvalidArgument("The secret key was invalid for the specified algorithm.");
         }
 
         var digest = MD5.HashData(bytes);
         return FromBase64(md5) is not { } sent || !CryptographicOperations.FixedTimeEquals(digest, sent)
-                ? throw Refused("The calculated MD5 hash of the key did not match the hash that was provided.")
-            : bytes.Length != CustomerKey.SizeBytes ? throw Refused("The secret key was invalid for the specified algorithm.")
+                ? throw InvalidArgument("The calculated MD5 hash of the key did not match the hash that was provided.")
+            : bytes.Length != CustomerKey.SizeBytes ? throw InvalidArgument("The secret key was invalid for the specified algorithm.")
             : new CustomerKey(bytes, Convert.ToBase64String(digest));
     }
 
@@ -172,11 +172,11 @@ internal static class EncryptionHeaders
         null => null,
         _ when text.Equals("true", StringComparison.OrdinalIgnoreCase) => true,
         _ when text.Equals("false", StringComparison.OrdinalIgnoreCase) => false,
-        _ => throw Refused($"The value of {BucketKeyEnabled} must be true or false", BucketKeyEnabled, text),
+        _ => throw InvalidArgument($"The value of {BucketKeyEnabled} must be true or false", BucketKeyEnabled, text),
     };
 
     private static string? CheckKeyId(string? id)
-        => id is null || KmsKeyRing.IsName(id) ? id : throw new S3Exception(S3Errors.KMSNotFoundException.Because("Invalid keyId"));
+        => id is null || KmsKeyRing.IsName(id) ? id : throw new S3Exception(S3Errors.KMSNotFoundException.WithMessage("Invalid keyId"));
 
     private static string? CheckContext(string? context)
     {
@@ -198,7 +198,7 @@ internal static class EncryptionHeaders
         }
     }
 
-    private static S3Exception InvalidContext(string context) => Refused(
+    private static S3Exception InvalidContext(string context) => InvalidArgument(
         $"The header '{Context}' shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map", Context, context);
 
     // The decoder ignores whitespace, but the value must be safe to echo in a response header.
@@ -214,7 +214,7 @@ internal static class EncryptionHeaders
     }
 
     // Never pass a value that may contain a key.
-    private static S3Exception Refused(string message, string name = Algorithm, string? value = null)
+    private static S3Exception InvalidArgument(string message, string name = Algorithm, string? value = null)
         => new(value is null ? S3Errors.Argument(name, message) : S3Errors.Argument(name, value, message));
 }
 

@@ -10,12 +10,12 @@ namespace BleepStore.Api.Rules.Encryption;
 /// </summary>
 internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settings)
 {
-    private static readonly EncryptionRequest ByStoreKey = new(EncryptionMode.SseS3);
+    private static readonly EncryptionRequest SseS3Request = new(EncryptionMode.SseS3);
 
     /// <summary>Selects the encryption for a new object or upload. Returns null for plaintext.</summary>
     /// <exception cref="S3Exception">The encryption parameters are invalid.</exception>
     public ValueTask<ObjectEncryption?> ForWriteAsync(S3Request request, CancellationToken cancellationToken)
-        => Wanted(request) is { } wanted ? CreateAsync(wanted, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
+        => ResolveRequest(request) is { } requested ? CreateAsync(requested, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
     /// Selects the encryption for a copy. As in AWS, the source's settings are not inherited. If nothing is specified, a copy of an encrypted source
@@ -23,15 +23,15 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
     /// </summary>
     /// <exception cref="S3Exception">The encryption parameters are invalid.</exception>
     public ValueTask<ObjectEncryption?> ForCopyAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
-        => (Wanted(request) ?? (source.Encryption is null ? null : ByStoreKey)) is { } wanted
-            ? CreateAsync(wanted, cancellationToken)
+        => (ResolveRequest(request) ?? (source.Encryption is null ? null : SseS3Request)) is { } requested
+            ? CreateAsync(requested, cancellationToken)
             : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
     /// Checks whether a self-copy counts as an encryption change, even if the result is identical. It does if the request or bucket specifies
     /// encryption, or if the source uses SSE-KMS or SSE-C.
     /// </summary>
-    public static bool MayDiffer(S3Request request, ObjectRecord source)
+    public static bool MayChangeEncryption(S3Request request, ObjectRecord source)
         => request.Header(EncryptionHeaders.Algorithm) is not null
             || request.Header(EncryptionHeaders.CustomerAlgorithm) is not null
             || source.Encryption is { Mode: not EncryptionMode.SseS3 }
@@ -41,8 +41,8 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
     /// <exception cref="S3Exception">The SSE-C key is missing, incorrect or not applicable.</exception>
     public ValueTask<ObjectEncryption?> ForReadAsync(S3Request request, ObjectRecord record, CancellationToken cancellationToken)
     {
-        EncryptionHeaders.RefuseOnOthers(request.Header);
-        return OpenAsync(record.Encryption, EncryptionHeaders.ReadKeyOfRead(request.Header, IsSecure(request)), cancellationToken);
+        EncryptionHeaders.RejectWriteHeaders(request.Header);
+        return OpenAsync(record.Encryption, EncryptionHeaders.ReadDecryptionKey(request.Header, IsSecure(request)), cancellationToken);
     }
 
     /// <summary>Resolves the key for a copy source. Returns null if the source is unencrypted.</summary>
@@ -54,9 +54,9 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
     /// <exception cref="S3Exception">The request's SSE-C key does not match the upload.</exception>
     public ValueTask<ObjectEncryption?> ForPartAsync(S3Request request, UploadRecord upload, CancellationToken cancellationToken)
     {
-        EncryptionHeaders.RefuseOnOthers(request.Header);
+        EncryptionHeaders.RejectWriteHeaders(request.Header);
         var customerKey = EncryptionHeaders.ReadCustomerKey(request.Header, IsSecure(request));
-        RefuseBlocked(request, customerKey);
+        RejectBlocked(request, customerKey);
         return upload.Encryption is null && customerKey is null
             ? ValueTask.FromResult<ObjectEncryption?>(null)
             : OpenUploadAsync(upload.Encryption, customerKey, cancellationToken);
@@ -66,7 +66,7 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
     /// <exception cref="S3Exception">The key is incorrect, or is required but missing.</exception>
     public async ValueTask CheckCompletionAsync(S3Request request, UploadRecord upload, CancellationToken cancellationToken)
     {
-        EncryptionHeaders.RefuseOnOthers(request.Header, mayRepeat: upload.Encryption);
+        EncryptionHeaders.RejectWriteHeaders(request.Header, mayRepeat: upload.Encryption);
         if (EncryptionHeaders.ReadCustomerKey(request.Header, IsSecure(request)) is { } customerKey)
         {
             await OpenUploadAsync(upload.Encryption, customerKey, cancellationToken);
@@ -81,71 +81,71 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
 
     /// <summary>Applies the bucket's default encryption to a server-generated object. Returns null for plaintext.</summary>
     public ValueTask<ObjectEncryption?> ForBucketAsync(BucketRecord bucket, CancellationToken cancellationToken)
-        => ByBucket(bucket) is { } wanted ? CreateAsync(wanted, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
+        => GetBucketDefault(bucket) is { } requested ? CreateAsync(requested, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
-    private EncryptionRequest? ByBucket(BucketRecord bucket)
-        => EncryptionConfiguration.Document.Find(bucket) is { } byDefault ? ByDefault(byDefault) : settings.EncryptsByDefault ? ByStoreKey : null;
+    private EncryptionRequest? GetBucketDefault(BucketRecord bucket)
+        => EncryptionConfiguration.Document.Find(bucket) is { } bucketDefault ? FromConfiguration(bucketDefault) : settings.EncryptsByDefault ? SseS3Request : null;
 
-    private EncryptionRequest? Wanted(S3Request request)
+    private EncryptionRequest? ResolveRequest(S3Request request)
     {
-        var said = EncryptionHeaders.Read(request.Header, IsSecure(request));
-        var byDefault = EncryptionConfiguration.Document.Find(request.Bucket);
-        RefuseBlocked(request, said?.CustomerKey);
-        return said switch
+        var fromHeaders = EncryptionHeaders.Read(request.Header, IsSecure(request));
+        var bucketDefault = EncryptionConfiguration.Document.Find(request.Bucket);
+        RejectBlocked(request, fromHeaders?.CustomerKey);
+        return fromHeaders switch
         {
-            null => byDefault is not null ? ByDefault(byDefault) : settings.EncryptsByDefault ? ByStoreKey : null,
-            { Mode: EncryptionMode.SseKms, SaysBucketKey: false } => said with { BucketKeyEnabled = byDefault?.BucketKeyEnabled ?? false },
-            _ => said,
+            null => bucketDefault is not null ? FromConfiguration(bucketDefault) : settings.EncryptsByDefault ? SseS3Request : null,
+            { Mode: EncryptionMode.SseKms, IsBucketKeySpecified: false } => fromHeaders with { BucketKeyEnabled = bucketDefault?.BucketKeyEnabled ?? false },
+            _ => fromHeaders,
         };
     }
 
     // Only writes are blocked. Existing SSE-C objects remain readable.
-    private static void RefuseBlocked(S3Request request, CustomerKey? customerKey)
+    private static void RejectBlocked(S3Request request, CustomerKey? customerKey)
     {
         if (customerKey is not null && EncryptionConfiguration.Document.Find(request.Bucket) is { BlocksCustomerKeys: true })
         {
-            throw new S3Exception(S3Errors.AccessDenied.Because("The bucket does not take objects under Server Side Encryption with Customer provided keys."));
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage("The bucket does not take objects under Server Side Encryption with Customer provided keys."));
         }
     }
 
-    private static EncryptionRequest ByDefault(EncryptionConfiguration configuration)
+    private static EncryptionRequest FromConfiguration(EncryptionConfiguration configuration)
         => configuration.Algorithm == EncryptionConfiguration.Kms
             ? new EncryptionRequest(EncryptionMode.SseKms) { KeyId = configuration.KeyId, BucketKeyEnabled = configuration.BucketKeyEnabled ?? false }
-            : ByStoreKey;
+            : SseS3Request;
 
-    private async ValueTask<ObjectEncryption?> CreateAsync(EncryptionRequest wanted, CancellationToken cancellationToken)
-        => await keys.CreateAsync(wanted, cancellationToken);
+    private async ValueTask<ObjectEncryption?> CreateAsync(EncryptionRequest requested, CancellationToken cancellationToken)
+        => await keys.CreateAsync(requested, cancellationToken);
 
     private ValueTask<ObjectEncryption?> OpenAsync(EncryptionRecord? record, CustomerKey? customerKey, CancellationToken cancellationToken)
         => (record, customerKey) switch
         {
             (null, null) => ValueTask.FromResult<ObjectEncryption?>(null),
             ({ Mode: EncryptionMode.SseC }, null) => throw KeyMissing(),
-            (null or { Mode: not EncryptionMode.SseC }, not null) => throw new S3Exception(S3Errors.InvalidRequest.Because(
+            (null or { Mode: not EncryptionMode.SseC }, not null) => throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
                 "The encryption parameters are not applicable to this object.")),
-            _ => OpenAsync(record, customerKey, S3Errors.AccessDenied.Because(
+            _ => OpenAsync(record, customerKey, S3Errors.AccessDenied.WithMessage(
                 "Requests specifying Server Side Encryption with Customer provided keys must provide the correct secret key."), cancellationToken),
         };
 
-    private static S3Exception KeyMissing() => new(S3Errors.InvalidRequest.Because(
+    private static S3Exception KeyMissing() => new(S3Errors.InvalidRequest.WithMessage(
         "The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object."));
 
     private ValueTask<ObjectEncryption?> OpenUploadAsync(EncryptionRecord? record, CustomerKey? customerKey, CancellationToken cancellationToken)
         => record?.Mode == EncryptionMode.SseC != customerKey is not null
-            ? throw new S3Exception(S3Errors.InvalidRequest.Because(
+            ? throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
                 "The multipart upload initiate requested encryption. Subsequent part requests must include the appropriate encryption parameters."))
-            : OpenAsync(record!, customerKey, S3Errors.InvalidRequest.Because(
+            : OpenAsync(record!, customerKey, S3Errors.InvalidRequest.WithMessage(
                 "The provided encryption parameters did not match the ones used originally."), cancellationToken);
 
     private async ValueTask<ObjectEncryption?> OpenAsync(
         EncryptionRecord record, CustomerKey? customerKey, S3Error wrongKey, CancellationToken cancellationToken)
-        => await keys.TryOpenAsync(record, customerKey, cancellationToken) is { } key
+        => await keys.TryUnwrapAsync(record, customerKey, cancellationToken) is { } key
             ? new ObjectEncryption(record, key, customerKey?.Md5)
             : throw new S3Exception(wrongKey);
 }
 
 /// <summary>Adds server-side encryption headers to responses.</summary>
-internal static class EncryptionAnswer
+internal static class EncryptionResponseExtensions
 {
     /// <summary>Adds the encryption headers, including those for SSE-C.</summary>
     public static S3Response WithEncryption(this S3Response response, ObjectEncryption? encryption)

@@ -24,7 +24,7 @@ internal sealed record EncryptionRequest(EncryptionMode Mode)
     public bool BucketKeyEnabled { get; init; }
 
     /// <summary>Whether the request specified the Bucket Key setting. If not, the bucket's setting applies.</summary>
-    public bool SaysBucketKey { get; init; }
+    public bool IsBucketKeySpecified { get; init; }
 
     /// <summary>The SSE-C key.</summary>
     public CustomerKey? CustomerKey { get; init; }
@@ -40,26 +40,26 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
 
     /// <summary>Generates and wraps a new data key.</summary>
     /// <exception cref="S3Exception">KMS.NotFoundException: the KMS key is not configured.</exception>
-    public async ValueTask<ObjectEncryption> CreateAsync(EncryptionRequest wanted, CancellationToken cancellationToken)
+    public async ValueTask<ObjectEncryption> CreateAsync(EncryptionRequest requested, CancellationToken cancellationToken)
     {
-        var (keyId, wrappingKey) = wanted switch
+        var (keyId, wrappingKey) = requested switch
         {
             { Mode: EncryptionMode.SseS3 } => await storeKeys.GetCurrentAsync(cancellationToken),
             { Mode: EncryptionMode.SseC, CustomerKey: { } customer } => ("", customer.Key.ToArray()),
             { Mode: EncryptionMode.SseKms, KeyId: var id } => await FindKmsKeyAsync(id ?? settings.KmsKeys.Default?.Id ?? ManagedKeyId, isNew: true, cancellationToken),
-            _ => throw new ArgumentOutOfRangeException(nameof(wanted), wanted.Mode, "No wrapping key is available for this encryption mode."),
+            _ => throw new ArgumentOutOfRangeException(nameof(requested), requested.Mode, "No wrapping key is available for this encryption mode."),
         };
         var dataKey = RandomNumberGenerator.GetBytes(DataKey.SizeBytes);
-        var wrapped = KeyEnvelope.Wrap(wrappingKey, dataKey, KeyEnvelope.PurposeOf(wanted.Mode, keyId, wanted.Context));
-        var record = new EncryptionRecord(wanted.Mode, wrapped) { KeyId = keyId, Context = wanted.Context, BucketKeyEnabled = wanted.BucketKeyEnabled };
-        return new ObjectEncryption(record, new DataKey(dataKey, ETagKeyOf(wanted.Mode, wrappingKey)), wanted.CustomerKey?.Md5);
+        var wrapped = KeyEnvelope.Wrap(wrappingKey, dataKey, KeyEnvelope.PurposeOf(requested.Mode, keyId, requested.Context));
+        var record = new EncryptionRecord(requested.Mode, wrapped) { KeyId = keyId, Context = requested.Context, BucketKeyEnabled = requested.BucketKeyEnabled };
+        return new ObjectEncryption(record, new DataKey(dataKey, DeriveETagKey(requested.Mode, wrappingKey)), requested.CustomerKey?.Md5);
     }
 
     /// <summary>Unwraps a record's data key. Returns null if the SSE-C key is incorrect.</summary>
     /// <param name="customerKey">The key from the request. Required for SSE-C.</param>
     /// <exception cref="S3Exception">KMS.NotFoundException: the KMS key is no longer configured.</exception>
     /// <exception cref="InvalidDataException">The record is corrupt.</exception>
-    public async ValueTask<DataKey?> TryOpenAsync(EncryptionRecord record, CustomerKey? customerKey, CancellationToken cancellationToken)
+    public async ValueTask<DataKey?> TryUnwrapAsync(EncryptionRecord record, CustomerKey? customerKey, CancellationToken cancellationToken)
     {
         var wrappingKey = record.Mode switch
         {
@@ -70,18 +70,18 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         };
         var purpose = KeyEnvelope.PurposeOf(record.Mode, record.KeyId, record.Context);
         return KeyEnvelope.TryUnwrap(wrappingKey, record.WrappedKey.Span, purpose) is { } dataKey
-            ? new DataKey(dataKey, ETagKeyOf(record.Mode, wrappingKey))
+            ? new DataKey(dataKey, DeriveETagKey(record.Mode, wrappingKey))
             : record.Mode == EncryptionMode.SseC ? null
             : throw new InvalidDataException($"Failed to unwrap the data key: key {record.KeyId} does not match the key that wrapped it.");
     }
 
     /// <summary>Unwraps a server-managed data key. Returns null for SSE-C or if the wrapping key is unavailable.</summary>
     /// <exception cref="InvalidDataException">The record is corrupt.</exception>
-    public async ValueTask<DataKey?> FindOwnAsync(EncryptionRecord record, CancellationToken cancellationToken)
+    public async ValueTask<DataKey?> FindServerManagedAsync(EncryptionRecord record, CancellationToken cancellationToken)
     {
         try
         {
-            return record.Mode == EncryptionMode.SseC ? null : await TryOpenAsync(record, customerKey: null, cancellationToken);
+            return record.Mode == EncryptionMode.SseC ? null : await TryUnwrapAsync(record, customerKey: null, cancellationToken);
         }
         catch (Exception e) when (e is S3Exception or RootKeyException)
         {
@@ -101,7 +101,7 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
 
         if (!IsManagedKey(id))
         {
-            throw new S3Exception(S3Errors.KMSNotFoundException.Because(
+            throw new S3Exception(S3Errors.KMSNotFoundException.WithMessage(
                 id.StartsWith("arn:", StringComparison.Ordinal) || Guid.TryParse(id, out _) ? $"Key '{id}' does not exist" : $"Invalid keyId '{id}'"));
         }
 
@@ -115,6 +115,6 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
     }
 
     // Derive from the wrapping key: a retried upload gets a new data key but must produce the same ETag.
-    private static byte[]? ETagKeyOf(EncryptionMode mode, byte[] wrappingKey)
+    private static byte[]? DeriveETagKey(EncryptionMode mode, byte[] wrappingKey)
         => mode == EncryptionMode.SseS3 ? null : HKDF.Expand(HashAlgorithmName.SHA256, wrappingKey, DataKey.SizeBytes, ETagPurpose.ToArray());
 }

@@ -14,25 +14,25 @@ internal sealed class SegmentCipher : IDisposable
     private readonly AesGcm _aes;
 
     /// <summary>Creates a cipher from a 32-byte key.</summary>
-    public SegmentCipher(ReadOnlySpan<byte> key) => _aes = new AesGcm(key, SealedLayout.TagBytes);
+    public SegmentCipher(ReadOnlySpan<byte> key) => _aes = new AesGcm(key, EncryptedLayout.TagBytes);
 
-    /// <summary>Encrypts a frame. <paramref name="sealedFrame"/> must have the length of the plaintext plus the tag.</summary>
-    public void Seal(long number, bool isLast, ReadOnlySpan<byte> plain, Span<byte> sealedFrame)
+    /// <summary>Encrypts a frame. <paramref name="encryptedFrame"/> must have the length of the plaintext plus the tag.</summary>
+    public void Encrypt(long number, bool isLast, ReadOnlySpan<byte> plain, Span<byte> encryptedFrame)
     {
         Span<byte> nonce = stackalloc byte[NonceBytes];
         WriteNonce(nonce, number, isLast);
-        _aes.Encrypt(nonce, plain, sealedFrame[..plain.Length], sealedFrame[plain.Length..]);
+        _aes.Encrypt(nonce, plain, encryptedFrame[..plain.Length], encryptedFrame[plain.Length..]);
     }
 
     /// <summary>Decrypts a frame. If authentication fails, clears <paramref name="plain"/> and returns false.</summary>
     /// <param name="plain">The output buffer, which excludes the tag. In-place decryption is supported.</param>
-    public bool TryOpen(long number, bool isLast, ReadOnlySpan<byte> sealedFrame, Span<byte> plain)
+    public bool TryDecrypt(long number, bool isLast, ReadOnlySpan<byte> encryptedFrame, Span<byte> plain)
     {
         Span<byte> nonce = stackalloc byte[NonceBytes];
         WriteNonce(nonce, number, isLast);
         try
         {
-            _aes.Decrypt(nonce, sealedFrame[..^SealedLayout.TagBytes], sealedFrame[^SealedLayout.TagBytes..], plain);
+            _aes.Decrypt(nonce, encryptedFrame[..^EncryptedLayout.TagBytes], encryptedFrame[^EncryptedLayout.TagBytes..], plain);
             return true;
         }
         catch (AuthenticationTagMismatchException)

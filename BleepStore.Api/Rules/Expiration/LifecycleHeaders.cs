@@ -11,14 +11,14 @@ internal static class LifecycleHeaders
     /// <param name="lastModified">The object's committed modification time.</param>
     public static S3Response WithExpiration(this S3Response response, BucketRecord bucket, ObjectRecord current, DateTimeOffset lastModified)
         => LifecycleConfiguration.Document.Find(bucket) is { } rules
-            && LifecycleDecisions.FindExpiration(rules, current with { LastModified = lastModified }, LifecycleCalendar.Real) is var (at, rule)
+            && LifecycleEvaluator.FindExpiration(rules, current with { LastModified = lastModified }, LifecycleCalendar.Real) is var (at, rule)
             ? response.With("x-amz-expiration", $"expiry-date=\"{HttpDate.Format(at)}\", rule-id=\"{PercentEncoding.Encode(rule.Id, keepSlash: false)}\"")
             : response;
 
     /// <summary>Adds the abort date and rule ID if a rule applies to the upload.</summary>
     public static S3Response WithAbort(this S3Response response, BucketRecord bucket, string key, DateTimeOffset initiatedAt)
         => LifecycleConfiguration.Document.Find(bucket) is { } rules
-            && LifecycleDecisions.FindAbort(rules, key, initiatedAt, LifecycleCalendar.Real) is var (at, rule)
+            && LifecycleEvaluator.FindAbort(rules, key, initiatedAt, LifecycleCalendar.Real) is var (at, rule)
             ? response.With("x-amz-abort-date", HttpDate.Format(at)).With("x-amz-abort-rule-id", PercentEncoding.Encode(rule.Id, keepSlash: false))
             : response;
 }

@@ -7,9 +7,9 @@ internal sealed record LifecycleSettings(bool IsEnabled, TimeSpan Day)
 {
     public static readonly LifecycleSettings Default = new(IsEnabled: true, TimeSpan.FromDays(1));
 
-    private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromHours(1);
 
     /// <summary>The delay between lifecycle passes, scaled to the configured day length.</summary>
-    public TimeSpan Interval => TimeSpan.FromTicks(Math.Clamp(Day.Ticks / 24, Shortest.Ticks, Longest.Ticks));
+    public TimeSpan Interval => TimeSpan.FromTicks(Math.Clamp(Day.Ticks / 24, MinInterval.Ticks, MaxInterval.Ticks));
 }

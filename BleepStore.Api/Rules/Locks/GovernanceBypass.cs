@@ -13,11 +13,11 @@ internal static class GovernanceBypass
     public const string Action = "s3:BypassGovernanceRetention";
 
     /// <summary>Checks whether a bypass was requested on a bucket with Object Lock enabled.</summary>
-    public static bool IsGiven(S3Request request) => request.Bucket.ObjectLockEnabled && IsAsked(request.Incoming);
+    public static bool Applies(S3Request request) => request.Bucket.ObjectLockEnabled && IsRequested(request.Incoming);
 
     /// <summary>Adds the bypass permission to the access requirements if a bypass was requested. ACLs cannot grant this permission.</summary>
-    public static System.Collections.Immutable.ImmutableArray<Demand> Demands(IncomingRequest request, Demand demand)
-        => IsAsked(request) ? [demand, Demand.OnKey(Action, permission: null, request) with { IsOfObjectLock = true }] : [demand];
+    public static System.Collections.Immutable.ImmutableArray<AccessRequirement> GetRequirements(IncomingRequest request, AccessRequirement requirement)
+        => IsRequested(request) ? [requirement, AccessRequirement.OnKey(Action, permission: null, request) with { RequiresObjectLock = true }] : [requirement];
 
-    private static bool IsAsked(IncomingRequest request) => request.Header(Header) is { } value && value.Equals("true", StringComparison.OrdinalIgnoreCase);
+    private static bool IsRequested(IncomingRequest request) => request.Header(Header) is { } value && value.Equals("true", StringComparison.OrdinalIgnoreCase);
 }

@@ -16,24 +16,24 @@ internal static class LockHeaders
     public static readonly ImmutableArray<string> All = [Mode, RetainUntil, Hold];
 
     /// <summary>Checks whether the request has any Object Lock headers.</summary>
-    public static bool AreSent(S3Request request)
+    public static bool ArePresent(S3Request request)
         => request.Header(Mode) is not null || request.Header(RetainUntil) is not null || request.Header(Hold) is not null;
 
     /// <summary>
     /// Adds the retention and legal hold permissions that a write requires. ACLs cannot grant them; otherwise, any writer could fill a bucket with
     /// undeletable objects. Presigned URL parameters count as headers.
     /// </summary>
-    public static ImmutableArray<Demand> Demands(IncomingRequest request, Demand demand)
+    public static ImmutableArray<AccessRequirement> GetRequirements(IncomingRequest request, AccessRequirement requirement)
     {
-        var (retains, holds) = (IsNamed(request, Mode) || IsNamed(request, RetainUntil), IsNamed(request, Hold));
+        var (retains, holds) = (HasHeaderOrParameter(request, Mode) || HasHeaderOrParameter(request, RetainUntil), HasHeaderOrParameter(request, Hold));
         return (retains, holds) switch
         {
-            (false, false) => [demand],
-            (true, false) => [demand, Demand.OnKey("s3:PutObjectRetention", permission: null, request)],
-            (false, true) => [demand, Demand.OnKey("s3:PutObjectLegalHold", permission: null, request)],
+            (false, false) => [requirement],
+            (true, false) => [requirement, AccessRequirement.OnKey("s3:PutObjectRetention", permission: null, request)],
+            (false, true) => [requirement, AccessRequirement.OnKey("s3:PutObjectLegalHold", permission: null, request)],
             _ =>
             [
-                demand, Demand.OnKey("s3:PutObjectRetention", permission: null, request), Demand.OnKey("s3:PutObjectLegalHold", permission: null, request),
+                requirement, AccessRequirement.OnKey("s3:PutObjectRetention", permission: null, request), AccessRequirement.OnKey("s3:PutObjectLegalHold", permission: null, request),
             ],
         };
     }
@@ -42,7 +42,7 @@ internal static class LockHeaders
     /// <exception cref="S3Exception">The values are invalid, or Object Lock is not enabled on the bucket.</exception>
     public static ObjectLock Read(S3Request request, DateTimeOffset now)
     {
-        if (!AreSent(request))
+        if (!ArePresent(request))
         {
             return ObjectLock.None;
         }
@@ -60,7 +60,7 @@ internal static class LockHeaders
             ReadHold(request.Header(Hold)));
         return request.Bucket.ObjectLockEnabled
             ? locked
-            : throw new S3Exception(S3Errors.InvalidRequest.Because("Bucket is missing ObjectLockConfiguration"));
+            : throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Bucket is missing ObjectLockConfiguration"));
     }
 
     /// <summary>Adds the retention and legal hold headers.</summary>
@@ -81,7 +81,7 @@ internal static class LockHeaders
             ? time
             : throw new S3Exception(S3Errors.Argument(argument, LockTime.Format(time), "The retain until date must be in the future!"));
 
-    private static bool IsNamed(IncomingRequest request, string name)
+    private static bool HasHeaderOrParameter(IncomingRequest request, string name)
     {
         if (request.Headers.ContainsKey(name))
         {

@@ -16,7 +16,7 @@ internal static class LockXml
     public static DefaultRetention? ReadConfiguration(ReadOnlyMemory<byte> document)
     {
         var root = XmlNode.Parse(document, "ObjectLockConfiguration").Allow("ObjectLockEnabled", "Rule");
-        if (root.Word("ObjectLockEnabled") != "Enabled")
+        if (root.TrimmedText("ObjectLockEnabled") != "Enabled")
         {
             throw XmlValues.Malformed();
         }
@@ -102,10 +102,10 @@ internal static class LockXml
     };
 
     private static int Check(string name, long count, int max)
-        => count < 1 ? throw Refuse(name, count, "Default retention period must be a positive integer value.")
-            : count > max ? throw Refuse(name, count, "Default retention period too large.")
+        => count < 1 ? throw InvalidArgument(name, count, "Default retention period must be a positive integer value.")
+            : count > max ? throw InvalidArgument(name, count, "Default retention period too large.")
             : (int)count;
 
-    private static S3Exception Refuse(string name, long count, string message)
+    private static S3Exception InvalidArgument(string name, long count, string message)
         => new(S3Errors.Argument(name, count.ToString(CultureInfo.InvariantCulture), message));
 }

@@ -14,10 +14,10 @@ namespace BleepStore.Api.Rules.Notifications;
 /// <param name="All">Returns the targets currently subscribed to all events.</param>
 /// <param name="IsFull">Returns true if the queue is full and writes that produce events must be rejected.</param>
 /// <param name="Wake">Signals that new events are available.</param>
-internal sealed record EventAudience(ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<bool> IsFull, Action Wake);
+internal sealed record EventSubscribers(ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<bool> IsFull, Action Wake);
 
 /// <summary>Selects the event targets for a pending change. The resulting intent is committed with the metadata command.</summary>
-internal sealed class EventIntents(EventAudience audience, TimeProvider time)
+internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider time)
 {
     /// <summary>The principal reported for lifecycle actions and access log delivery, as in AWS.</summary>
     private const string Service = "s3.amazonaws.com";
@@ -27,9 +27,9 @@ internal sealed class EventIntents(EventAudience audience, TimeProvider time)
 
     /// <summary>Builds the event for a request, or returns null if there are no subscribers.</summary>
     /// <exception cref="S3Exception">SlowDown: the event queue is full.</exception>
-    public EventIntent? Of(VerifiedRequest request, S3OperationDefinition definition, BucketRecord? bucket)
+    public EventIntent? ForRequest(VerifiedRequest request, S3OperationDefinition definition, BucketRecord? bucket)
     {
-        if ((definition.Event is null && definition.Notification is null) || Make(definition.Event, definition.Notification ?? "", bucket) is not { } intent)
+        if ((definition.Event is null && definition.Notification is null) || Create(definition.Event, definition.Notification ?? "", bucket) is not { } intent)
         {
             return null;
         }
@@ -45,37 +45,37 @@ internal sealed class EventIntents(EventAudience audience, TimeProvider time)
     /// <summary>Builds the event for a server-initiated change, or returns null if there are no subscribers.</summary>
     /// <param name="type">The BleepStore event type, if any.</param>
     /// <param name="notification">The S3 event name. For deletions, omit the last component.</param>
-    public EventIntent? OfStore(string? type, string notification, BucketRecord bucket)
-        => Make(type, notification, bucket);
+    public EventIntent? ForServer(string? type, string notification, BucketRecord bucket)
+        => Create(type, notification, bucket);
 
     /// <summary>Wakes event delivery after a change with an event has been committed.</summary>
-    public void Made(EventIntent? intent)
+    public void OnCommitted(EventIntent? intent)
     {
         if (intent is not null)
         {
-            audience.Wake();
+            subscribers.Wake();
         }
     }
 
     /// <summary>Builds the test event for the targets of a new configuration.</summary>
-    public EventIntent? OfTest(S3Request request, NotificationConfiguration configuration) => Make(type: null, S3EventRecord.TestEvent, bucket: null, RoutesOf(configuration)) is not { } intent
+    public EventIntent? ForTest(S3Request request, NotificationConfiguration configuration) => Create(type: null, S3EventRecord.TestEvent, bucket: null, RoutesOf(configuration)) is not { } intent
         ? null
         : intent with { RequestId = request.Incoming.RequestId, BucketOwner = request.Bucket.OwnerId, Principal = request.CallerId };
 
     /// <summary>Returns the destinations that are not configured on this server.</summary>
     public IEnumerable<NotificationTarget> FindUnknown(NotificationConfiguration configuration)
-        => configuration.Targets.Where(target => !audience.Names.Contains(target.Name));
+        => configuration.Targets.Where(target => !subscribers.Names.Contains(target.Name));
 
     private ImmutableArray<string> RoutesOf(NotificationConfiguration configuration)
         => [.. RulesOf(configuration).Select(rule => rule.Target)];
 
-    private EventIntent? Make(string? type, string notification, BucketRecord? bucket)
+    private EventIntent? Create(string? type, string notification, BucketRecord? bucket)
     {
         var rules = notification.Length > 0 && bucket is not null && NotificationConfiguration.Document.Find(bucket) is { } configuration ? RulesOf(configuration) : [];
-        return Make(type, notification, bucket, type is null ? [] : audience.All(), rules.RemoveAll(rule => !rule.Names.Any(mask => IsOf(mask, notification))));
+        return Create(type, notification, bucket, type is null ? [] : subscribers.All(), rules.RemoveAll(rule => !rule.Names.Any(mask => Matches(mask, notification))));
     }
 
-    private EventIntent? Make(string? type, string notification, BucketRecord? bucket, ImmutableArray<string> targets, ImmutableArray<EventRule> rules = default)
+    private EventIntent? Create(string? type, string notification, BucketRecord? bucket, ImmutableArray<string> targets, ImmutableArray<EventRule> rules = default)
     {
         rules = rules.IsDefault ? [] : rules;
         if (targets.IsEmpty && rules.IsEmpty)
@@ -83,7 +83,7 @@ internal sealed class EventIntents(EventAudience audience, TimeProvider time)
             return null;
         }
 
-        if (audience.IsFull())
+        if (subscribers.IsFull())
         {
             throw new S3Exception(S3Errors.SlowDown);
         }
@@ -99,10 +99,10 @@ internal sealed class EventIntents(EventAudience audience, TimeProvider time)
 
     private ImmutableArray<EventRule> RulesOf(NotificationConfiguration configuration) => _rules.GetValue(
         configuration,
-        known => new([.. known.Targets.Where(target => audience.Names.Contains(target.Name)).Select(target
+        known => new([.. known.Targets.Where(target => subscribers.Names.Contains(target.Name)).Select(target
             => new EventRule(new EventRoute(target.Name, target.Id).ToString(), target.Events, target.Prefix ?? "", target.Suffix ?? ""))])).Value;
 
     // The last component of a deletion event's name is determined at commit time.
-    private static bool IsOf(string mask, string notification)
+    private static bool Matches(string mask, string notification)
         => EventRule.Covers(mask, notification) || mask.StartsWith(notification + ":", StringComparison.Ordinal);
 }

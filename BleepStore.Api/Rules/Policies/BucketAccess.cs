@@ -14,7 +14,7 @@ internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAcces
     public const string PolicyName = "policy";
 
     /// <summary>The settings of an unconfigured bucket.</summary>
-    public static readonly BucketAccess Plain = new(Policy: null, PublicAccessBlock.None, ObjectOwnership.ObjectWriter);
+    public static readonly BucketAccess Default = new(Policy: null, PublicAccessBlock.None, ObjectOwnership.ObjectWriter);
 
     // Keyed by string reference, so each policy is cached for the lifetime of its bucket record.
     private static readonly ConditionalWeakTable<string, PolicyDocument> Compiled = [];
@@ -22,8 +22,8 @@ internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAcces
     public bool AreAclsDisabled => Ownership == ObjectOwnership.BucketOwnerEnforced;
 
     /// <summary>Returns a bucket's settings, with a fast path for unconfigured buckets.</summary>
-    public static BucketAccess Of(BucketRecord bucket)
-        => bucket.Configurations.IsEmpty ? Plain : new BucketAccess(FindPolicy(bucket), PublicAccessBlock.Of(bucket), OwnershipControls.Of(bucket));
+    public static BucketAccess ForBucket(BucketRecord bucket)
+        => bucket.Configurations.IsEmpty ? Default : new BucketAccess(FindPolicy(bucket), PublicAccessBlock.ForBucket(bucket), OwnershipControls.ForBucket(bucket));
 
     private static PolicyDocument? FindPolicy(BucketRecord bucket)
         => bucket.Configurations.TryGetValue(PolicyName, out var text)

@@ -103,7 +103,7 @@ internal static class BucketPolicyRules
     private static void CheckConditions(PolicyStatement statement)
     {
         if (!statement.Actions.IsNegated
-            && statement.Conditions.Any(condition => ConditionKey.IsOfListing(condition.Key))
+            && statement.Conditions.Any(condition => ConditionKey.IsListingKey(condition.Key))
             && !statement.Actions.Patterns.Any(action => action.Matches("s3:ListBucket", NoConditionKeys.Instance)
                 || action.Matches("s3:ListBucketVersions", NoConditionKeys.Instance)))
         {

@@ -52,5 +52,5 @@ internal static class ConditionKey
             || Array.Exists(Prefixes, prefix => normalized.Length > prefix.Length && normalized.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Checks whether a key applies only to list operations.</summary>
-    public static bool IsOfListing(string normalized) => normalized is "s3:prefix" or "s3:delimiter" or "s3:max-keys";
+    public static bool IsListingKey(string normalized) => normalized is "s3:prefix" or "s3:delimiter" or "s3:max-keys";
 }

@@ -43,19 +43,19 @@ internal sealed class ConditionValue
     {
         Comparison.Text or Comparison.TextIgnoringCase or Comparison.TextLike => _pattern.Matches(value, keys),
         Comparison.Arn => MatchesArn(value, keys),
-        _ => _pattern.Expand(keys) is { } wanted && Compare(op, value, wanted),
+        _ => _pattern.Expand(keys) is { } expected && Compare(op, value, expected),
     };
 
-    private static bool Compare(ConditionOperator op, string value, string wanted) => op.Comparison switch
+    private static bool Compare(ConditionOperator op, string value, string expected) => op.Comparison switch
     {
-        Comparison.Number => TryNumber(value, out var number) && TryNumber(wanted, out var limit) && Stands(op.Relation, number.CompareTo(limit)),
-        Comparison.Date => TryDate(value, out var date) && TryDate(wanted, out var limit) && Stands(op.Relation, date.CompareTo(limit)),
-        Comparison.Binary => value == wanted,
-        Comparison.Address => TryNetwork(wanted, out var network) && IPAddress.TryParse(value, out var address) && network.Contains(Plain(address)),
-        _ => value.Equals(wanted, StringComparison.OrdinalIgnoreCase),
+        Comparison.Number => TryNumber(value, out var number) && TryNumber(expected, out var limit) && Satisfies(op.Relation, number.CompareTo(limit)),
+        Comparison.Date => TryDate(value, out var date) && TryDate(expected, out var limit) && Satisfies(op.Relation, date.CompareTo(limit)),
+        Comparison.Binary => value == expected,
+        Comparison.Address => TryNetwork(expected, out var network) && IPAddress.TryParse(value, out var address) && network.Contains(Normalize(address)),
+        _ => value.Equals(expected, StringComparison.OrdinalIgnoreCase),
     };
 
-    private static bool Stands(Relation relation, int order) => relation switch
+    private static bool Satisfies(Relation relation, int order) => relation switch
     {
         Relation.Equal => order == 0,
         Relation.Less => order < 0,
@@ -101,7 +101,7 @@ internal sealed class ConditionValue
         return true;
     }
 
-    private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+    private static IPAddress Normalize(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
     private static bool TryNumber(string text, out decimal number)
         => decimal.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out number);

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Rules.Policies;
 internal sealed record PolicyCondition(ConditionOperator Operator, string Key, ImmutableArray<ConditionValue> Values)
 {
     /// <summary>Checks whether the request satisfies the condition.</summary>
-    public bool Holds(IConditionKeys keys)
+    public bool IsSatisfied(IConditionKeys keys)
     {
         var found = keys.Find(Key);
         if (Operator.Comparison == Comparison.Null)
@@ -43,9 +43,9 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
 
     private bool MatchesAny(string value, IConditionKeys keys)
     {
-        foreach (var wanted in Values)
+        foreach (var expected in Values)
         {
-            if (wanted.Matches(Operator, value, keys))
+            if (expected.Matches(Operator, value, keys))
             {
                 return true;
             }

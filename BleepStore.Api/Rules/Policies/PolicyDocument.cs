@@ -40,7 +40,7 @@ internal enum PolicyDecision
 internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement> Statements)
 {
     /// <summary>Whether Version is 2012-10-17. A missing Version defaults to 2008-10-17.</summary>
-    public bool IsOfCurrentVersion { get; init; }
+    public bool IsCurrentVersion { get; init; }
 
     /// <summary>Reads and compiles a policy.</summary>
     /// <param name="text">The JSON document.</param>
@@ -59,12 +59,12 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
     }
 
     /// <summary>Evaluates the statements and returns the decision with the highest precedence.</summary>
-    public PolicyDecision Decide(PolicyQuestion question)
+    public PolicyDecision Evaluate(PolicyRequest policyRequest)
     {
         var decision = PolicyDecision.None;
         foreach (var statement in Statements)
         {
-            var match = statement.Match(question);
+            var match = statement.Match(policyRequest);
             if (match == PrincipalMatch.None)
             {
                 continue;

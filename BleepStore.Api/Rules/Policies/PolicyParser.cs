@@ -15,64 +15,64 @@ internal static class PolicyParser
     /// <exception cref="PolicyException">The document is not a valid policy of this type.</exception>
     public static PolicyDocument Parse(string text, PolicyKind kind)
     {
-        var words = new PolicyWords(kind);
+        var validator = new PolicyValidator(kind);
         if (!text.StartsWith('{'))
         {
-            throw words.NoObject();
+            throw validator.NotAnObject();
         }
 
         try
         {
             using var document = JsonDocument.Parse(text, Options);
-            return ReadDocument(document.RootElement, words);
+            return ReadDocument(document.RootElement, validator);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             // InvalidOperationException is thrown for an unpaired surrogate in a string.
-            throw words.NoJson(e);
+            throw validator.InvalidJson(e);
         }
     }
 
-    private static PolicyDocument ReadDocument(JsonElement root, PolicyWords words)
+    private static PolicyDocument ReadDocument(JsonElement root, PolicyValidator validator)
     {
-        CheckFields(root, words, "Version", "Id", "Statement");
-        var version = FindText(root, "Version", words) ?? OldVersion;
+        CheckFields(root, validator, "Version", "Id", "Statement");
+        var version = FindText(root, "Version", validator) ?? OldVersion;
         if (version is not (CurrentVersion or OldVersion))
         {
-            throw words.NoVersion();
+            throw validator.InvalidVersion();
         }
 
         if (!root.TryGetProperty("Statement", out var statement))
         {
-            throw words.Missing("Statement");
+            throw validator.Missing("Statement");
         }
 
         var elements = statement.ValueKind == JsonValueKind.Array ? [.. statement.EnumerateArray()] : ImmutableArray.Create(statement);
         if (elements.IsEmpty)
         {
-            throw words.NoStatement();
+            throw validator.EmptyStatement();
         }
 
-        var statements = elements.Select(element => ReadStatement(element, words, version == CurrentVersion)).ToImmutableArray();
-        words.CheckSids(statements.Select(item => item.Sid));
-        return new PolicyDocument(FindText(root, "Id", words), statements) { IsOfCurrentVersion = version == CurrentVersion };
+        var statements = elements.Select(element => ReadStatement(element, validator, version == CurrentVersion)).ToImmutableArray();
+        validator.CheckSids(statements.Select(item => item.Sid));
+        return new PolicyDocument(FindText(root, "Id", validator), statements) { IsCurrentVersion = version == CurrentVersion };
     }
 
-    private static PolicyStatement ReadStatement(JsonElement element, PolicyWords words, bool withVariables)
+    private static PolicyStatement ReadStatement(JsonElement element, PolicyValidator validator, bool withVariables)
     {
         if (element.ValueKind != JsonValueKind.Object)
         {
-            throw words.Syntax();
+            throw validator.Syntax();
         }
 
-        CheckFields(element, words, "Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource", "NotResource", "Condition");
-        var effect = (FindText(element, "Effect", words) ?? throw words.Missing("Effect")) switch
+        CheckFields(element, validator, "Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource", "NotResource", "Condition");
+        var effect = (FindText(element, "Effect", validator) ?? throw validator.Missing("Effect")) switch
         {
             "Allow" => PolicyEffect.Allow,
             "Deny" => PolicyEffect.Deny,
-            var other => throw words.NoEffect(other),
+            var other => throw validator.InvalidEffect(other),
         };
-        var principals = PrincipalReader.Read(element, words);
+        var principals = PrincipalReader.Read(element, validator);
         if (effect == PolicyEffect.Allow && principals is { IsNegated: true })
         {
             throw new PolicyException("Allow with NotPrincipal is not allowed.");
@@ -80,47 +80,47 @@ internal static class PolicyParser
 
         return new PolicyStatement
         {
-            Sid = FindText(element, "Sid", words),
+            Sid = FindText(element, "Sid", validator),
             Effect = effect,
             Principals = principals,
-            Actions = ReadActions(element, words),
-            Resources = ReadResources(element, words, withVariables),
-            Conditions = ReadConditions(element, words, withVariables),
+            Actions = ReadActions(element, validator),
+            Resources = ReadResources(element, validator, withVariables),
+            Conditions = ReadConditions(element, validator, withVariables),
         };
     }
 
-    private static PolicyPatterns ReadActions(JsonElement statement, PolicyWords words)
+    private static PolicyPatterns ReadActions(JsonElement statement, PolicyValidator validator)
     {
-        var (isNegated, texts) = ReadEither(statement, "Action", "NotAction", words) ?? throw words.Missing("Action");
+        var (isNegated, texts) = ReadEither(statement, "Action", "NotAction", validator) ?? throw validator.Missing("Action");
         foreach (var text in texts)
         {
-            words.CheckAction(text);
+            validator.CheckAction(text);
         }
 
         return new PolicyPatterns(isNegated, [.. texts.Select(text => PolicyPattern.Compile(text, withVariables: false, withWildcards: true, ignoreCase: true))]);
     }
 
-    private static PolicyPatterns? ReadResources(JsonElement statement, PolicyWords words, bool withVariables)
+    private static PolicyPatterns? ReadResources(JsonElement statement, PolicyValidator validator, bool withVariables)
     {
-        if (ReadEither(statement, "Resource", "NotResource", words) is not { } found)
+        if (ReadEither(statement, "Resource", "NotResource", validator) is not { } found)
         {
-            return words.Kind == PolicyKind.Trust ? null : throw words.Missing("Resource");
+            return validator.Kind == PolicyKind.Trust ? null : throw validator.Missing("Resource");
         }
 
-        if (words.Kind == PolicyKind.Trust)
+        if (validator.Kind == PolicyKind.Trust)
         {
             throw new PolicyException("Has prohibited field Resource");
         }
 
         foreach (var text in found.Texts)
         {
-            words.CheckResource(text);
+            validator.CheckResource(text);
         }
 
         return new PolicyPatterns(found.IsNegated, [.. found.Texts.Select(text => PolicyPattern.Compile(text, withVariables, withWildcards: true))]);
     }
 
-    private static ImmutableArray<PolicyCondition> ReadConditions(JsonElement statement, PolicyWords words, bool withVariables)
+    private static ImmutableArray<PolicyCondition> ReadConditions(JsonElement statement, PolicyValidator validator, bool withVariables)
     {
         if (!statement.TryGetProperty("Condition", out var condition))
         {
@@ -128,15 +128,15 @@ internal static class PolicyParser
         }
 
         var conditions = ImmutableArray.CreateBuilder<PolicyCondition>();
-        foreach (var named in Properties(condition, words))
+        foreach (var named in Properties(condition, validator))
         {
-            var op = ConditionOperator.Find(named.Name) ?? throw words.NoOperator(named.Name);
-            foreach (var key in Properties(named.Value, words))
+            var op = ConditionOperator.Find(named.Name) ?? throw validator.InvalidOperator(named.Name);
+            foreach (var key in Properties(named.Value, validator))
             {
                 var normalized = ConditionKey.Normalize(key.Name);
-                words.CheckConditionKey(normalized);
+                validator.CheckConditionKey(normalized);
                 conditions.Add(new PolicyCondition(
-                    op, normalized, [.. ReadValues(key.Value, words).Select(value => ConditionValue.Compile(op, value, withVariables) ?? throw words.NoValue(value))]));
+                    op, normalized, [.. ReadValues(key.Value, validator).Select(value => ConditionValue.Compile(op, value, withVariables) ?? throw validator.InvalidValue(value))]));
             }
         }
 
@@ -144,62 +144,62 @@ internal static class PolicyParser
     }
 
     /// <summary>Reads a string, number or Boolean, or an array of them.</summary>
-    private static IEnumerable<string> ReadValues(JsonElement element, PolicyWords words) => element.ValueKind switch
+    private static IEnumerable<string> ReadValues(JsonElement element, PolicyValidator validator) => element.ValueKind switch
     {
-        JsonValueKind.Array => element.EnumerateArray().Select(item => ReadValue(item, words)),
-        _ => [ReadValue(element, words)],
+        JsonValueKind.Array => element.EnumerateArray().Select(item => ReadValue(item, validator)),
+        _ => [ReadValue(element, validator)],
     };
 
-    private static string ReadValue(JsonElement element, PolicyWords words) => element.ValueKind switch
+    private static string ReadValue(JsonElement element, PolicyValidator validator) => element.ValueKind switch
     {
         JsonValueKind.String => element.GetString() ?? "",
         JsonValueKind.Number => element.GetRawText(),
         JsonValueKind.True => "true",
         JsonValueKind.False => "false",
-        _ => throw words.Syntax(),
+        _ => throw validator.Syntax(),
     };
 
-    private static (bool IsNegated, ImmutableArray<string> Texts)? ReadEither(JsonElement statement, string name, string negated, PolicyWords words)
+    private static (bool IsNegated, ImmutableArray<string> Texts)? ReadEither(JsonElement statement, string name, string negated, PolicyValidator validator)
     {
         var (hasPlain, hasNegated) = (statement.TryGetProperty(name, out var plain), statement.TryGetProperty(negated, out var not));
         return (hasPlain, hasNegated) switch
         {
-            (true, true) => throw words.Syntax(),
-            (true, _) => IsNone(plain, words) ? null : (false, ReadTexts(plain, words)),
-            (_, true) => IsNone(not, words) ? null : (true, ReadTexts(not, words)),
+            (true, true) => throw validator.Syntax(),
+            (true, _) => IsEmptyArray(plain, validator) ? null : (false, ReadStrings(plain, validator)),
+            (_, true) => IsEmptyArray(not, validator) ? null : (true, ReadStrings(not, validator)),
             _ => null,
         };
     }
 
     /// <summary>IAM treats an empty array as a missing element.</summary>
-    private static bool IsNone(JsonElement element, PolicyWords words)
-        => words.Kind is PolicyKind.Identity or PolicyKind.Session && element.ValueKind == JsonValueKind.Array && element.GetArrayLength() == 0;
+    private static bool IsEmptyArray(JsonElement element, PolicyValidator validator)
+        => validator.Kind is PolicyKind.Identity or PolicyKind.Session && element.ValueKind == JsonValueKind.Array && element.GetArrayLength() == 0;
 
     /// <summary>Reads a string or a non-empty array of strings.</summary>
     /// <exception cref="PolicyException">The element has any other shape.</exception>
-    public static ImmutableArray<string> ReadTexts(JsonElement element, PolicyWords words)
+    public static ImmutableArray<string> ReadStrings(JsonElement element, PolicyValidator validator)
     {
         var items = element.ValueKind == JsonValueKind.Array ? [.. element.EnumerateArray()] : ImmutableArray.Create(element);
         return items.IsEmpty || items.Any(item => item.ValueKind != JsonValueKind.String)
-            ? throw words.Syntax()
+            ? throw validator.Syntax()
             : [.. items.Select(item => item.GetString() ?? "")];
     }
 
-    private static string? FindText(JsonElement element, string name, PolicyWords words)
+    private static string? FindText(JsonElement element, string name, PolicyValidator validator)
         => !element.TryGetProperty(name, out var found) ? null
             : found.ValueKind == JsonValueKind.String ? found.GetString()
-            : throw words.Syntax();
+            : throw validator.Syntax();
 
-    private static JsonElement.ObjectEnumerator Properties(JsonElement element, PolicyWords words)
-        => element.ValueKind == JsonValueKind.Object ? element.EnumerateObject() : throw words.Syntax();
+    private static JsonElement.ObjectEnumerator Properties(JsonElement element, PolicyValidator validator)
+        => element.ValueKind == JsonValueKind.Object ? element.EnumerateObject() : throw validator.Syntax();
 
-    private static void CheckFields(JsonElement element, PolicyWords words, params ReadOnlySpan<string> known)
+    private static void CheckFields(JsonElement element, PolicyValidator validator, params ReadOnlySpan<string> known)
     {
         foreach (var property in element.EnumerateObject())
         {
             if (!known.Contains(property.Name))
             {
-                throw words.Unknown(property.Name);
+                throw validator.UnknownField(property.Name);
             }
         }
     }

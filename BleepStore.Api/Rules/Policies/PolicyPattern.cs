@@ -9,17 +9,17 @@ namespace BleepStore.Api.Rules.Policies;
 /// </summary>
 internal sealed class PolicyPattern
 {
-    private readonly ImmutableArray<Piece> _pieces;
+    private readonly ImmutableArray<Token> _tokens;
     private readonly bool _ignoreCase;
     private readonly char[] _fixedText;
     private readonly bool[] _fixedWild;
 
-    private PolicyPattern(string source, ImmutableArray<Piece> pieces, bool ignoreCase)
+    private PolicyPattern(string source, ImmutableArray<Token> tokens, bool ignoreCase)
     {
         Source = source;
-        _pieces = pieces;
+        _tokens = tokens;
         _ignoreCase = ignoreCase;
-        HasVariables = pieces.Any(piece => piece.Variable is not null);
+        HasVariables = tokens.Any(token => token.Variable is not null);
         (_fixedText, _fixedWild) = HasVariables ? ([], []) : Resolve(NoConditionKeys.Instance) ?? ([], []);
     }
 
@@ -56,13 +56,13 @@ internal sealed class PolicyPattern
     {
         var text = new StringBuilder(Source.Length);
         var isWild = new List<bool>(Source.Length);
-        foreach (var piece in _pieces)
+        foreach (var token in _tokens)
         {
-            var value = piece.Text;
-            if (piece.Variable is { } variable)
+            var value = token.Text;
+            if (token.Variable is { } variable)
             {
                 var values = keys.Find(variable);
-                value = values.Length == 1 ? values[0] : values.IsEmpty ? piece.Default : null;
+                value = values.Length == 1 ? values[0] : values.IsEmpty ? token.Default : null;
                 if (value is null)
                 {
                     return null;
@@ -70,15 +70,15 @@ internal sealed class PolicyPattern
             }
 
             text.Append(value);
-            isWild.AddRange(Enumerable.Repeat(piece.IsWild, value.Length));
+            isWild.AddRange(Enumerable.Repeat(token.IsWild, value.Length));
         }
 
         return (text.ToString().ToCharArray(), [.. isWild]);
     }
 
-    private static ImmutableArray<Piece> Split(string source, bool withVariables, bool withWildcards)
+    private static ImmutableArray<Token> Split(string source, bool withVariables, bool withWildcards)
     {
-        var pieces = ImmutableArray.CreateBuilder<Piece>();
+        var tokens = ImmutableArray.CreateBuilder<Token>();
         var literal = new StringBuilder();
         for (var at = 0; at < source.Length; at++)
         {
@@ -95,13 +95,13 @@ internal sealed class PolicyPattern
                     continue;
                 }
 
-                Flush(pieces, literal);
-                pieces.Add(OfVariable(name));
+                Flush(tokens, literal);
+                tokens.Add(ParseVariable(name));
             }
             else if (withWildcards && source[at] is '*' or '?')
             {
-                Flush(pieces, literal);
-                pieces.Add(new Piece(source[at].ToString(), IsWild: true, Variable: null, Default: null));
+                Flush(tokens, literal);
+                tokens.Add(new Token(source[at].ToString(), IsWild: true, Variable: null, Default: null));
             }
             else
             {
@@ -109,27 +109,27 @@ internal sealed class PolicyPattern
             }
         }
 
-        Flush(pieces, literal);
-        return pieces.DrainToImmutable();
+        Flush(tokens, literal);
+        return tokens.DrainToImmutable();
     }
 
-    private static Piece OfVariable(string name)
+    private static Token ParseVariable(string name)
     {
         var comma = name.IndexOf(',', StringComparison.Ordinal);
         var key = (comma < 0 ? name : name[..comma]).Trim();
         var fallback = comma < 0 ? null : name[(comma + 1)..].Trim();
-        return new Piece("", IsWild: false, ConditionKey.Normalize(key), fallback is ['\'', .., '\''] ? fallback[1..^1] : fallback);
+        return new Token("", IsWild: false, ConditionKey.Normalize(key), fallback is ['\'', .., '\''] ? fallback[1..^1] : fallback);
     }
 
-    private static void Flush(ImmutableArray<Piece>.Builder pieces, StringBuilder literal)
+    private static void Flush(ImmutableArray<Token>.Builder tokens, StringBuilder literal)
     {
         if (literal.Length > 0)
         {
-            pieces.Add(new Piece(literal.ToString(), IsWild: false, Variable: null, Default: null));
+            tokens.Add(new Token(literal.ToString(), IsWild: false, Variable: null, Default: null));
             literal.Clear();
         }
     }
 
     /// <summary>A literal string, wildcard or variable within a pattern.</summary>
-    private sealed record Piece(string Text, bool IsWild, string? Variable, string? Default);
+    private sealed record Token(string Text, bool IsWild, string? Variable, string? Default);
 }

@@ -67,7 +67,7 @@ internal sealed record PolicyPrincipals(bool IsNegated, ImmutableArray<PolicyPri
     private static PrincipalMatch Match(PolicyPrincipal entry, PolicyCaller caller) => entry.Kind switch
     {
         PrincipalKind.Everybody => PrincipalMatch.Direct,
-        PrincipalKind.Account when caller.IsOfAccount(entry.Name) => caller.IsAccountRoot ? PrincipalMatch.Direct : PrincipalMatch.ThroughAccount,
+        PrincipalKind.Account when caller.BelongsToAccount(entry.Name) => caller.IsAccountRoot ? PrincipalMatch.Direct : PrincipalMatch.ThroughAccount,
         PrincipalKind.Arn when caller.HasArn(entry.Name) => PrincipalMatch.Direct,
         PrincipalKind.Identity when entry.Name == caller.IdentityId => PrincipalMatch.Direct,
         PrincipalKind.Service when caller.Service == entry.Name => PrincipalMatch.Direct,
@@ -103,7 +103,7 @@ internal sealed record PolicyCaller
     /// <summary>The AWS service principal that the server is acting as, if any.</summary>
     public string? Service { get; init; }
 
-    public bool IsOfAccount(string id) => AccountIds.Contains(id, StringComparer.Ordinal);
+    public bool BelongsToAccount(string id) => AccountIds.Contains(id, StringComparer.Ordinal);
 
     public bool HasArn(string arn) => Arn.Length > 0 && (arn == Arn || arn == IssuerArn);
 }

@@ -14,7 +14,7 @@ internal enum PolicyEffect
 /// <param name="Resource">The resource ARN.</param>
 /// <param name="Caller">The principal making the request.</param>
 /// <param name="Keys">The request's condition keys.</param>
-internal sealed record PolicyQuestion(string Action, string Resource, PolicyCaller Caller, IConditionKeys Keys);
+internal sealed record PolicyRequest(string Action, string Resource, PolicyCaller Caller, IConditionKeys Keys);
 
 /// <summary>A list of action or resource patterns, optionally negated.</summary>
 /// <param name="IsNegated">True for <c>NotAction</c> and <c>NotResource</c>.</param>
@@ -54,14 +54,14 @@ internal sealed record PolicyStatement
     public ImmutableArray<PolicyCondition> Conditions { get; init; } = [];
 
     /// <summary>Matches the statement against a request. Returns <see cref="PrincipalMatch.None"/> if it does not apply.</summary>
-    public PrincipalMatch Match(PolicyQuestion question)
+    public PrincipalMatch Match(PolicyRequest policyRequest)
     {
-        if (!Actions.Matches(question.Action, question.Keys) || Resources?.Matches(question.Resource, question.Keys) == false)
+        if (!Actions.Matches(policyRequest.Action, policyRequest.Keys) || Resources?.Matches(policyRequest.Resource, policyRequest.Keys) == false)
         {
             return PrincipalMatch.None;
         }
 
-        var match = Principals?.Match(question.Caller) ?? PrincipalMatch.Direct;
-        return match != PrincipalMatch.None && Conditions.All(condition => condition.Holds(question.Keys)) ? match : PrincipalMatch.None;
+        var match = Principals?.Match(policyRequest.Caller) ?? PrincipalMatch.Direct;
+        return match != PrincipalMatch.None && Conditions.All(condition => condition.IsSatisfied(policyRequest.Keys)) ? match : PrincipalMatch.None;
     }
 }

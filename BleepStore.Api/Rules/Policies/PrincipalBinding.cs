@@ -44,28 +44,28 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
     }
 
     /// <summary>Returns the display form of a policy, with ARNs for existing principals and unique IDs for deleted principals.</summary>
-    public async ValueTask<string> ShowAsync(string text, CancellationToken cancellationToken)
+    public async ValueTask<string> UnbindAsync(string text, CancellationToken cancellationToken)
     {
-        var shown = new Dictionary<string, string>(StringComparer.Ordinal);
+        var displayNames = new Dictionary<string, string>(StringComparer.Ordinal);
         _ = Replace(text, name =>
         {
             if (TrySplit(name) is not null)
             {
-                shown[name] = name;
+                displayNames[name] = name;
             }
 
             return null;
         });
-        foreach (var name in shown.Keys.ToArray())
+        foreach (var name in displayNames.Keys.ToArray())
         {
-            var (id, bearer) = TrySplit(name)!.Value;
-            var isThere = IdentityArn.TryParse(bearer) is { } arn
+            var (id, principalArn) = TrySplit(name)!.Value;
+            var exists = IdentityArn.TryParse(principalArn) is { } arn
                 && await accounts.FindIdAsync(arn.Account, cancellationToken) is { } accountId
                 && (await FindAsync(accountId, arn, cancellationToken))?.Id == id;
-            shown[name] = isThere ? bearer : id;
+            displayNames[name] = exists ? principalArn : id;
         }
 
-        return shown.Count == 0 ? text : Replace(text, name => shown.GetValueOrDefault(name));
+        return displayNames.Count == 0 ? text : Replace(text, name => displayNames.GetValueOrDefault(name));
     }
 
     /// <summary>Splits a bound principal into its unique ID and ARN. Returns null if it is not bound.</summary>
@@ -85,7 +85,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
     private static PolicyException Invalid(string name) => new("Invalid principal in policy", $"\"AWS\" : \"{name}\"");
 
     /// <summary>Replaces principals in a policy, preserving the rest of the document byte for byte.</summary>
-    private static string Replace(string text, Func<string, string?> other)
+    private static string Replace(string text, Func<string, string?> replace)
     {
         var bytes = Encoding.UTF8.GetBytes(text);
         var reader = new Utf8JsonReader(bytes);
@@ -101,7 +101,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
             {
                 principalsAt = -1;
             }
-            else if (reader.TokenType == JsonTokenType.String && principalsAt >= 0 && other(reader.GetString() ?? "") is { } name)
+            else if (reader.TokenType == JsonTokenType.String && principalsAt >= 0 && replace(reader.GetString() ?? "") is { } name)
             {
                 var start = (int)reader.TokenStartIndex;
                 written.Write(bytes.AsSpan(copied, start - copied));

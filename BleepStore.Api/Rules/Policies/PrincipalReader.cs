@@ -10,25 +10,25 @@ internal static partial class PrincipalReader
 {
     /// <summary>Parses a statement's principals. Returns null for identity and session policies.</summary>
     /// <exception cref="PolicyException">The principal element is missing, duplicated, not allowed or malformed.</exception>
-    public static PolicyPrincipals? Read(JsonElement statement, PolicyWords words)
+    public static PolicyPrincipals? Read(JsonElement statement, PolicyValidator validator)
     {
         var hasPlain = statement.TryGetProperty("Principal", out var plain);
         var hasNegated = statement.TryGetProperty("NotPrincipal", out var negated);
-        if (words.Kind is PolicyKind.Identity or PolicyKind.Session)
+        if (validator.Kind is PolicyKind.Identity or PolicyKind.Session)
         {
             return hasPlain || hasNegated ? throw new PolicyException("Policy document should not specify a principal.") : null;
         }
 
         return (hasPlain, hasNegated) switch
         {
-            (true, true) => throw words.Syntax(),
-            (true, _) => new PolicyPrincipals(IsNegated: false, ReadEntries(plain, words)),
-            (_, true) => new PolicyPrincipals(IsNegated: true, ReadEntries(negated, words)),
-            _ => throw words.Missing("Principal"),
+            (true, true) => throw validator.Syntax(),
+            (true, _) => new PolicyPrincipals(IsNegated: false, ReadEntries(plain, validator)),
+            (_, true) => new PolicyPrincipals(IsNegated: true, ReadEntries(negated, validator)),
+            _ => throw validator.Missing("Principal"),
         };
     }
 
-    private static ImmutableArray<PolicyPrincipal> ReadEntries(JsonElement element, PolicyWords words)
+    private static ImmutableArray<PolicyPrincipal> ReadEntries(JsonElement element, PolicyValidator validator)
     {
         if (element.ValueKind == JsonValueKind.String)
         {
@@ -43,7 +43,7 @@ internal static partial class PrincipalReader
         var entries = ImmutableArray.CreateBuilder<PolicyPrincipal>();
         foreach (var property in element.EnumerateObject())
         {
-            foreach (var name in ReadNames(property.Value, words))
+            foreach (var name in ReadNames(property.Value, validator))
             {
                 entries.Add(ReadEntry(property.Name, name));
             }
@@ -52,11 +52,11 @@ internal static partial class PrincipalReader
         return entries.Count > 0 ? entries.DrainToImmutable() : throw Invalid(element.GetRawText());
     }
 
-    private static ImmutableArray<string> ReadNames(JsonElement element, PolicyWords words)
+    private static ImmutableArray<string> ReadNames(JsonElement element, PolicyValidator validator)
     {
         try
         {
-            return PolicyParser.ReadTexts(element, words);
+            return PolicyParser.ReadStrings(element, validator);
         }
         catch (PolicyException e)
         {

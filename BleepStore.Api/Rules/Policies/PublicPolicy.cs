@@ -12,7 +12,7 @@ internal static class PublicPolicy
     private const int WidestIpv6Prefix = 32;
 
     /// <summary>Condition keys that make a statement non-public when they have fixed values.</summary>
-    private static readonly ImmutableArray<string> BindingKeys =
+    private static readonly ImmutableArray<string> RestrictingKeys =
     [
         "aws:principalaccount", "aws:principalarn", "aws:principalorgid", "aws:principalorgpaths", "aws:sourceaccount", "aws:sourcearn",
         "aws:sourceowner", "aws:sourcevpc", "aws:sourcevpce", "aws:userid", "s3:dataaccesspointaccount", "s3:dataaccesspointarn",
@@ -26,10 +26,10 @@ internal static class PublicPolicy
         => statement.Effect == PolicyEffect.Allow
             && statement.Principals is { } principals
             && (principals.IsNegated || principals.Entries.Any(entry => entry.Kind == PrincipalKind.Everybody))
-            && !statement.Conditions.Any(Binds);
+            && !statement.Conditions.Any(Restricts);
 
     // Negated conditions and conditions satisfied by an absent key do not count as restrictions.
-    private static bool Binds(PolicyCondition condition)
+    private static bool Restricts(PolicyCondition condition)
     {
         var op = condition.Operator;
         if (op.IsNegated || op.IfExists || op.Quantifier == Quantifier.ForAllValues || condition.Values.IsEmpty)
@@ -43,7 +43,7 @@ internal static class PublicPolicy
         }
 
         return op.Comparison is Comparison.Text or Comparison.TextIgnoringCase or Comparison.TextLike or Comparison.Arn
-            && BindingKeys.Contains(condition.Key)
+            && RestrictingKeys.Contains(condition.Key)
             && condition.Values.All(value => IsFixed(condition.Key, value));
     }
 

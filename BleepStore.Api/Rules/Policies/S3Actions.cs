@@ -17,7 +17,7 @@ internal enum ActionTarget
 /// </summary>
 internal static class S3Actions
 {
-    private static readonly string[] OfObjects =
+    private static readonly string[] ObjectActions =
     [
         "AbortMultipartUpload", "BypassGovernanceRetention", "DeleteObject", "DeleteObjectTagging", "DeleteObjectVersion", "DeleteObjectVersionTagging",
         "GetObject", "GetObjectAcl", "GetObjectAttributes", "GetObjectLegalHold", "GetObjectRetention", "GetObjectTagging", "GetObjectTorrent",
@@ -27,7 +27,7 @@ internal static class S3Actions
         "ReplicateObject", "ReplicateTags", "RestoreObject", "UpdateObjectEncryption",
     ];
 
-    private static readonly string[] OfBuckets =
+    private static readonly string[] BucketActions =
     [
         "CreateBucket", "CreateBucketMetadataTableConfiguration", "CreateSession", "DeleteBucket", "DeleteBucketMetadataTableConfiguration",
         "DeleteBucketPolicy", "DeleteBucketWebsite", "GetAccelerateConfiguration", "GetAnalyticsConfiguration", "GetBucketAbac", "GetBucketAcl",
@@ -44,16 +44,16 @@ internal static class S3Actions
     ];
 
     // These actions apply to accounts or non-bucket resources and have no effect in a bucket policy.
-    private static readonly string[] OfAccounts =
+    private static readonly string[] AccountLevelActions =
     [
         "CreateAccessPoint", "CreateJob", "DeleteAccessPoint", "GetAccountPublicAccessBlock", "ListAccessPoints", "ListAllMyBuckets", "ListJobs",
         "ListTagsForResource", "PutAccountPublicAccessBlock", "TagResource", "UntagResource",
     ];
 
     private static readonly FrozenDictionary<string, ActionTarget> Targets =
-        OfObjects.Select(name => (name, ActionTarget.Object))
-            .Concat(OfBuckets.Select(name => (name, ActionTarget.Bucket)))
-            .Concat(OfAccounts.Select(name => (name, ActionTarget.None)))
+        ObjectActions.Select(name => (name, ActionTarget.Object))
+            .Concat(BucketActions.Select(name => (name, ActionTarget.Bucket)))
+            .Concat(AccountLevelActions.Select(name => (name, ActionTarget.None)))
             .ToFrozenDictionary(pair => "s3:" + pair.name, pair => pair.Item2, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>All actions by full name, <c>s3:GetObject</c>.</summary>

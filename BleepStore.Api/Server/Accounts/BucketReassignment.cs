@@ -11,7 +11,7 @@ internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry
     // Concurrent commands share a commit. The limit leaves capacity in the command queue for clients.
     private const int BatchSize = 64;
 
-    private readonly StoreWalk _walk = new(metadata, readers);
+    private readonly StoreScanner _walk = new(metadata, readers);
 
     public IAsyncEnumerable<BucketRecord> ListOwnedAsync(string accountId, CancellationToken cancellationToken)
         => _walk.BucketsAsync(cancellationToken).Where(bucket => bucket.OwnerId == accountId);

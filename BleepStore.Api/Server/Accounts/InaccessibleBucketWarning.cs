@@ -12,7 +12,7 @@ internal sealed partial class InaccessibleBucketWarning(IMetadataStore metadata,
         var owners = new HashSet<string>(StringComparer.Ordinal);
         try
         {
-            await foreach (var bucket in new StoreWalk(metadata, readers).BucketsAsync(stoppingToken))
+            await foreach (var bucket in new StoreScanner(metadata, readers).BucketsAsync(stoppingToken))
             {
                 if (owners.Add(bucket.OwnerId) && !await HasActiveKeyAsync(bucket.OwnerId, stoppingToken))
                 {

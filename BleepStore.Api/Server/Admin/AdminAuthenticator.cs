@@ -48,7 +48,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         // Older curl versions omit this header. Reporting that reveals nothing about the credentials.
         if (!request.Headers.ContainsKey(PayloadDeclaration.HeaderName))
         {
-            throw new AdminException(AdminAnswer.BadRequest($"Missing required header for this request: {PayloadDeclaration.HeaderName}"));
+            throw new AdminException(AdminResponse.BadRequest($"Missing required header for this request: {PayloadDeclaration.HeaderName}"));
         }
 
         try

@@ -27,17 +27,17 @@ internal static class AdminIdentity
             isUser ? null : identity.References);
     }
 
-    public static AdminAnswer Refuse(IdentityStatus status, IdentityKind kind, string name)
+    public static AdminResponse ToError(IdentityStatus status, IdentityKind kind, string name)
     {
-        var word = IamWords.NameOf(kind);
+        var kindName = IamConventions.NameOf(kind);
         return status switch
         {
-            IdentityStatus.Missing => AdminAnswer.NotFound($"The {word} {name} does not exist."),
-            IdentityStatus.PartMissing => AdminAnswer.NotFound($"The {word} {name} has no such policy, group or key."),
-            IdentityStatus.Exists => AdminAnswer.Conflict($"The {word} {name} already exists."),
-            IdentityStatus.InUse => AdminAnswer.Conflict(
-                $"The {word} {name} still has keys, policies, groups or members. Remove them first, or delete with force=true."),
-            _ => AdminAnswer.Conflict($"The change exceeds an IAM limit for the {word} {name}."),
+            IdentityStatus.Missing => AdminResponse.NotFound($"The {kindName} {name} does not exist."),
+            IdentityStatus.PartMissing => AdminResponse.NotFound($"The {kindName} {name} has no such policy, group or key."),
+            IdentityStatus.Exists => AdminResponse.Conflict($"The {kindName} {name} already exists."),
+            IdentityStatus.InUse => AdminResponse.Conflict(
+                $"The {kindName} {name} still has keys, policies, groups or members. Remove them first, or delete with force=true."),
+            _ => AdminResponse.Conflict($"The change exceeds an IAM limit for the {kindName} {name}."),
         };
     }
 }
@@ -67,5 +67,5 @@ internal sealed class AdminAccounts(AccountDirectory accounts, RootAccount root)
     public async ValueTask<string> GetIdAsync(AdminRequest request, CancellationToken cancellationToken)
         => request.Query("account") is not { } account ? root.Id
             : await accounts.FindIdAsync(account, cancellationToken)
-                ?? throw new AdminException(AdminAnswer.NotFound($"The account {account} does not exist."));
+                ?? throw new AdminException(AdminResponse.NotFound($"The account {account} does not exist."));
 }

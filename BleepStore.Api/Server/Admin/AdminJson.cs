@@ -7,12 +7,12 @@ using BleepStore.Cluster;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Source-generated JSON metadata for the admin API. See <see cref="AdminAnswer.Json"/> for the options.</summary>
+/// <summary>Source-generated JSON metadata for the admin API. See <see cref="AdminResponse.Json"/> for the options.</summary>
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Strict, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(AdminError))]
 [JsonSerializable(typeof(BackupCommand.SnapshotView))]
-[JsonSerializable(typeof(BackupOrder))]
+[JsonSerializable(typeof(BackupRequest))]
 [JsonSerializable(typeof(BackupRoutes.BackupView))]
 [JsonSerializable(typeof(BucketCommands.BucketPage))]
 [JsonSerializable(typeof(BucketCommands.BucketView))]

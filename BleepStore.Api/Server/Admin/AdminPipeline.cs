@@ -21,14 +21,14 @@ internal sealed partial class AdminPipeline(
     public async Task InvokeAsync(HttpContext context)
     {
         var requestId = Convert.ToHexString(RandomNumberGenerator.GetBytes(8));
-        AdminAnswer answer;
+        AdminResponse result;
         try
         {
-            answer = await AnswerAsync(context, requestId, context.RequestAborted);
+            result = await HandleAsync(context, requestId, context.RequestAborted);
         }
         catch (AdminException e)
         {
-            answer = e.Answer;
+            result = e.Response;
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -38,7 +38,7 @@ internal sealed partial class AdminPipeline(
                 Log.Failed(logger, requestId, error.Code, e);
             }
 
-            answer = AdminAnswer.Refuse(error.Status, error.Code, error.Message);
+            result = AdminResponse.Error(error.Status, error.Code, error.Message);
         }
         catch (OperationCanceledException)
         {
@@ -46,29 +46,29 @@ internal sealed partial class AdminPipeline(
             return;
         }
 
-        await WriteAsync(context, answer, requestId, context.RequestAborted);
+        await WriteAsync(context, result, requestId, context.RequestAborted);
     }
 
-    private async ValueTask<AdminAnswer> AnswerAsync(HttpContext context, string requestId, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> HandleAsync(HttpContext context, string requestId, CancellationToken cancellationToken)
     {
         var incoming = parser.Parse(context, requestId);
         if (await authenticator.AuthenticateAsync(incoming, cancellationToken) is not { } caller)
         {
             Log.Denied(logger, requestId, context.Connection.RemoteIpAddress?.ToString() ?? "-");
             return incoming.Headers.Authorization.Count == 0
-                ? AdminAnswer.Refuse(StatusCodes.Status401Unauthorized, "Unauthorized", "Sign the request with the root credential, or send the admin token.")
-                : AdminAnswer.Refuse(StatusCodes.Status403Forbidden, "AccessDenied", "Access denied.");
+                ? AdminResponse.Error(StatusCodes.Status401Unauthorized, "Unauthorized", "Sign the request with the root credential, or send the admin token.")
+                : AdminResponse.Error(StatusCodes.Status403Forbidden, "AccessDenied", "Access denied.");
         }
 
         var matching = _routes.Where(route => route.Matches(incoming.RawPath, out _)).ToArray();
         if (matching.Length == 0)
         {
-            return AdminAnswer.NotFound("No such admin API route.");
+            return AdminResponse.NotFound("No such admin API route.");
         }
 
         if (Array.Find(matching, route => route.Method == incoming.Method) is not { } chosen)
         {
-            return AdminAnswer.Refuse(StatusCodes.Status405MethodNotAllowed, "MethodNotAllowed", $"{incoming.Method} is not allowed for this path.") with
+            return AdminResponse.Error(StatusCodes.Status405MethodNotAllowed, "MethodNotAllowed", $"{incoming.Method} is not allowed for this path.") with
             {
                 Allow = string.Join(", ", matching.Select(route => route.Method)),
             };
@@ -77,51 +77,51 @@ internal sealed partial class AdminPipeline(
         // Checks and backups are started with POST but do not change the store.
         if (readOnly.Rejects(chosen.Method) && chosen.Path is not ("/admin/fsck" or "/admin/scrub" or "/admin/backup"))
         {
-            return AdminAnswer.Refuse(ReadOnlyMode.Error.Status, ReadOnlyMode.Error.Code, ReadOnlyMode.Error.Message);
+            return AdminResponse.Error(ReadOnlyMode.Error.Status, ReadOnlyMode.Error.Code, ReadOnlyMode.Error.Message);
         }
 
-        RequestTracing.Name($"{chosen.Method} {chosen.Path}");
+        RequestTracing.SetName($"{chosen.Method} {chosen.Path}");
         _ = chosen.Matches(incoming.RawPath, out var argument);
         var decoded = argument is null ? null : PercentEncoding.Decode(argument, plusIsSpace: false);
-        var answer = await chosen.Handler(new AdminRequest(incoming, caller.Payload, decoded), cancellationToken);
+        var result = await chosen.Handler(new AdminRequest(incoming, caller.Payload, decoded), cancellationToken);
         if (incoming.Method != HttpMethods.Get)
         {
-            Log.Changed(logger, requestId, caller.Caller, incoming.Method, LogText.Escape(incoming.RawPath, MaxLoggedPath), answer.Status);
+            Log.Changed(logger, requestId, caller.Caller, incoming.Method, LogText.Escape(incoming.RawPath, MaxLoggedPath), result.Status);
         }
 
-        return answer;
+        return result;
     }
 
-    private static async Task WriteAsync(HttpContext context, AdminAnswer answer, string requestId, CancellationToken cancellationToken)
+    private static async Task WriteAsync(HttpContext context, AdminResponse result, string requestId, CancellationToken cancellationToken)
     {
         var response = context.Response;
-        response.StatusCode = answer.Status;
+        response.StatusCode = result.Status;
         response.Headers["x-amz-request-id"] = requestId;
         response.Headers.CacheControl = "no-store";
         response.Headers.XContentTypeOptions = "nosniff";
-        if (answer.Status == StatusCodes.Status401Unauthorized)
+        if (result.Status == StatusCodes.Status401Unauthorized)
         {
             response.Headers.WWWAuthenticate = "Bearer";
         }
 
-        if (answer.Allow is not null)
+        if (result.Allow is not null)
         {
-            response.Headers.Allow = answer.Allow;
+            response.Headers.Allow = result.Allow;
         }
 
-        if (answer.Documents is not null)
+        if (result.Documents is not null)
         {
-            await WriteLinesAsync(context, answer.Documents, cancellationToken);
+            await WriteLinesAsync(context, result.Documents, cancellationToken);
             return;
         }
 
-        var body = answer.Body is AdminRefusal refusal ? new AdminError(refusal.Code, refusal.Message, requestId) : answer.Body;
+        var body = result.Body is AdminErrorDetail detail ? new AdminError(detail.Code, detail.Message, requestId) : result.Body;
         if (body is null)
         {
             return;
         }
 
-        var bytes = JsonSerializer.SerializeToUtf8Bytes(body, AdminAnswer.Json.GetTypeInfo(body.GetType()));
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(body, AdminResponse.Json.GetTypeInfo(body.GetType()));
         response.ContentType = "application/json";
         response.Headers.ContentLength = bytes.Length;
         if (!HttpMethods.IsHead(context.Request.Method))
@@ -154,7 +154,7 @@ internal sealed partial class AdminPipeline(
     public static int ParseLimit(string? text, int fallback, int max)
         => text is null ? fallback
             : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) && limit >= 1 && limit <= max ? limit
-            : throw new AdminException(AdminAnswer.BadRequest($"limit must be a number from 1 to {max}."));
+            : throw new AdminException(AdminResponse.BadRequest($"limit must be a number from 1 to {max}."));
 
     private static partial class Log
     {

@@ -27,12 +27,12 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
         var bytes = await ReadBytesAsync(cancellationToken);
         try
         {
-            return JsonSerializer.Deserialize(bytes, (JsonTypeInfo<T>)AdminAnswer.Json.GetTypeInfo(typeof(T)))
-                ?? throw new AdminException(AdminAnswer.BadRequest("The body must be a JSON object."));
+            return JsonSerializer.Deserialize(bytes, (JsonTypeInfo<T>)AdminResponse.Json.GetTypeInfo(typeof(T)))
+                ?? throw new AdminException(AdminResponse.BadRequest("The body must be a JSON object."));
         }
         catch (JsonException e)
         {
-            throw new AdminException(AdminAnswer.BadRequest(Fault<T>(e)), e);
+            throw new AdminException(AdminResponse.BadRequest(DescribeError<T>(e)), e);
         }
     }
 
@@ -47,7 +47,7 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
         }
         catch (DecoderFallbackException e)
         {
-            throw new AdminException(AdminAnswer.BadRequest("The body must be UTF-8."), e);
+            throw new AdminException(AdminResponse.BadRequest("The body must be UTF-8."), e);
         }
     }
 
@@ -58,10 +58,10 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     }
 
     // JsonException messages mention internal type names, which are meaningless to API clients.
-    private static string Fault<T>(JsonException e)
+    private static string DescribeError<T>(JsonException e)
     {
-        var names = string.Join(", ", AdminAnswer.Json.GetTypeInfo(typeof(T)).Properties.Select(property => property.Name));
-        var place = e.Path is { Length: > 1 } path ? $"; the error is at {path}" : "";
-        return $"The body must be one JSON object without duplicate properties. Allowed properties: {names}{place}.";
+        var names = string.Join(", ", AdminResponse.Json.GetTypeInfo(typeof(T)).Properties.Select(property => property.Name));
+        var location = e.Path is { Length: > 1 } path ? $"; the error is at {path}" : "";
+        return $"The body must be one JSON object without duplicate properties. Allowed properties: {names}{location}.";
     }
 }

@@ -1,7 +1,7 @@
 namespace BleepStore.Api.Server.Admin;
 
 /// <summary>Handles requests for one admin route.</summary>
-internal delegate ValueTask<AdminAnswer> AdminHandler(AdminRequest request, CancellationToken cancellationToken);
+internal delegate ValueTask<AdminResponse> AdminHandler(AdminRequest request, CancellationToken cancellationToken);
 
 /// <summary>An admin API route.</summary>
 /// <param name="Path">The path template, where <c>{}</c> matches one segment.</param>
@@ -11,19 +11,19 @@ internal sealed record AdminRoute(string Method, string Path, AdminHandler Handl
     public bool Matches(string path, out string? argument)
     {
         argument = null;
-        var (wanted, sent) = (Path.Split('/'), path.Split('/'));
-        if (wanted.Length != sent.Length)
+        var (template, segments) = (Path.Split('/'), path.Split('/'));
+        if (template.Length != segments.Length)
         {
             return false;
         }
 
-        for (var i = 0; i < wanted.Length; i++)
+        for (var i = 0; i < template.Length; i++)
         {
-            if (wanted[i] == "{}" && sent[i].Length > 0)
+            if (template[i] == "{}" && segments[i].Length > 0)
             {
-                argument = sent[i];
+                argument = segments[i];
             }
-            else if (wanted[i] != sent[i])
+            else if (template[i] != segments[i])
             {
                 return false;
             }

@@ -7,7 +7,7 @@ using BleepStore.Api.Server.Hosting;
 namespace BleepStore.Api.Server.Admin;
 
 /// <summary>The body of <c>POST /admin/backup</c>. See <see cref="BackupSettings"/>.</summary>
-internal sealed record BackupOrder : BackupTargetRequest
+internal sealed record BackupRequest : BackupTargetRequest
 {
     public int? Keep { get; init; }
 
@@ -23,42 +23,42 @@ internal sealed class BackupRoutes(BackupJobs jobs, BleepStoreOptions options, H
     public IEnumerable<AdminRoute> Routes =>
     [
         new("POST", "/admin/backup", StartAsync),
-        new("GET", "/admin/backup", (_, _) => ValueTask.FromResult(AdminAnswer.Ok(View()))),
+        new("GET", "/admin/backup", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View()))),
         new("DELETE", "/admin/backup", StopAsync),
     ];
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
-    private async ValueTask<AdminAnswer> StartAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> StartAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var body = await request.ReadJsonAsync<BackupOrder>(cancellationToken);
+        var body = await request.ReadJsonAsync<BackupRequest>(cancellationToken);
         var rate = 0L;
         if (body.Rate is not null && !ByteSizes.TryParse(body.Rate, out rate))
         {
-            return AdminAnswer.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for no limit.");
+            return AdminResponse.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for no limit.");
         }
 
         if (body.Keep < 1)
         {
-            return AdminAnswer.BadRequest("keep must be at least 1.");
+            return AdminResponse.BadRequest("keep must be at least 1.");
         }
 
         try
         {
             var target = BackupRegistration.OpenTarget(body.RequireTarget(), options, () => body.ResolveAccess(environment.Variables));
             return await jobs.TryStartAsync(target, new BackupSettings(body.Keep, body.WithRootKey, rate))
-                ? AdminAnswer.Accepted(View())
-                : AdminAnswer.Conflict($"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it.");
+                ? AdminResponse.Accepted(View())
+                : AdminResponse.Conflict($"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it.");
         }
         catch (BackupTargetException e)
         {
-            return AdminAnswer.BadRequest(e.Message);
+            return AdminResponse.BadRequest(e.Message);
         }
     }
 
-    private async ValueTask<AdminAnswer> StopAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> StopAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await jobs.Slot.StopAsync();
-        return AdminAnswer.Ok(View());
+        return AdminResponse.Ok(View());
     }
 
     private BackupView View()

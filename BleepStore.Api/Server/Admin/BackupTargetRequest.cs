@@ -25,7 +25,7 @@ internal abstract record BackupTargetRequest
     public string RequireTarget()
         => BackupTargets.IsS3(Target) || (Path.IsPathFullyQualified(Target) && !Target.Contains('\0', StringComparison.Ordinal))
             ? Target
-            : throw new AdminException(AdminAnswer.BadRequest("target must be the absolute path of a folder, or s3://BUCKET/PREFIX."));
+            : throw new AdminException(AdminResponse.BadRequest("target must be the absolute path of a folder, or s3://BUCKET/PREFIX."));
 
     public S3Access ResolveAccess(IReadOnlyDictionary<string, string> environment)
         => AccessKey is null ? S3Access.Read(EndpointUrl, Region, environment) : new S3Access(EndpointUrl, Region, AccessKey, SecretKey, SessionToken);

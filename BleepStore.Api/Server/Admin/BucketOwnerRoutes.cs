@@ -11,13 +11,13 @@ internal sealed class BucketOwnerRoutes(IMetadataStore metadata, AccountDirector
 {
     public IEnumerable<AdminRoute> Routes => [new("POST", "/admin/buckets/reassign", ReassignAsync)];
 
-    private async ValueTask<AdminAnswer> ReassignAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ReassignAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var body = await request.ReadJsonAsync<ReassignRequest>(cancellationToken);
         var change = new OwnerChange(await GetAccountIdAsync(body.From, cancellationToken), await GetAccountIdAsync(body.To ?? root.Id, cancellationToken));
         if (change.From == change.To)
         {
-            return AdminAnswer.BadRequest($"The source and the destination are the same account, {change.To}.");
+            return AdminResponse.BadRequest($"The source and the destination are the same account, {change.To}.");
         }
 
         var buckets = body.Bucket is { } name
@@ -34,22 +34,22 @@ internal sealed class BucketOwnerRoutes(IMetadataStore metadata, AccountDirector
             names.Add(bucket.Name);
         }
 
-        return AdminAnswer.Ok(new ReassignResult(change.From, change.To, [.. names], body.DryRun));
+        return AdminResponse.Ok(new ReassignResult(change.From, change.To, [.. names], body.DryRun));
     }
 
     // An import can create buckets whose owner has no account record.
     private async Task<string> GetAccountIdAsync(string account, CancellationToken cancellationToken)
         => await accounts.FindIdAsync(account, cancellationToken)
             ?? (await metadata.ListBucketsAsync(account, "", after: null, limit: 1, cancellationToken)).FirstOrDefault()?.OwnerId
-            ?? throw new AdminException(AdminAnswer.NotFound($"The account {account} does not exist. GET /admin/accounts lists the accounts."));
+            ?? throw new AdminException(AdminResponse.NotFound($"The account {account} does not exist. GET /admin/accounts lists the accounts."));
 
     private async Task<BucketRecord> GetBucketAsync(string name, OwnerChange change, CancellationToken cancellationToken)
     {
         var bucket = await metadata.FindBucketAsync(name, cancellationToken)
-            ?? throw new AdminException(AdminAnswer.NotFound($"The bucket {name} does not exist."));
+            ?? throw new AdminException(AdminResponse.NotFound($"The bucket {name} does not exist."));
         return bucket.OwnerId == change.From || bucket.OwnerId == change.To
             ? bucket
-            : throw new AdminException(AdminAnswer.Conflict($"The bucket {name} belongs to the account {bucket.OwnerId}, not to {change.From}."));
+            : throw new AdminException(AdminResponse.Conflict($"The bucket {name} belongs to the account {bucket.OwnerId}, not to {change.From}."));
     }
 
     internal sealed record ReassignRequest(string From, string? To = null, string? Bucket = null, bool DryRun = false);

@@ -9,47 +9,47 @@ internal sealed class ClusterRoutes(OpenedStore store) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
     [
-        new("GET", "/admin/cluster/status", (_, token) => WithAsync(async cluster => AdminAnswer.Ok(await cluster.DescribeAsync(token)))),
-        new("GET", "/admin/cluster/nodes", (_, token) => WithAsync(async cluster => AdminAnswer.Ok((await cluster.DescribeAsync(token)).Nodes))),
+        new("GET", "/admin/cluster/status", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok(await cluster.GetStatusAsync(token)))),
+        new("GET", "/admin/cluster/nodes", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok((await cluster.GetStatusAsync(token)).Nodes))),
         new("POST", "/admin/cluster/nodes", AddAsync),
         new("DELETE", "/admin/cluster/nodes/{}", RemoveAsync),
-        new("GET", "/admin/cluster/raft/stats", (_, token) => WithAsync(async cluster => AdminAnswer.Ok(StatsOf(await cluster.DescribeAsync(token))))),
-        new("POST", "/admin/cluster/raft/snapshot", (_, token) => WithAsync(async cluster => AdminAnswer.Ok(await cluster.TakeSnapshotAsync(token)))),
+        new("GET", "/admin/cluster/raft/stats", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok(StatsOf(await cluster.GetStatusAsync(token))))),
+        new("POST", "/admin/cluster/raft/snapshot", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok(await cluster.TakeSnapshotAsync(token)))),
     ];
 
     private static RaftStats StatsOf(ClusterStatus status)
     {
-        var own = status.Nodes.FirstOrDefault(node => node.Id == status.NodeId);
-        return new RaftStats(own?.State ?? "unreachable", status.Term, status.CommitIndex, own?.AppliedIndex ?? 0, status.LeaderId, status.Nodes.Length - 1);
+        var self = status.Nodes.FirstOrDefault(node => node.Id == status.NodeId);
+        return new RaftStats(self?.State ?? "unreachable", status.Term, status.CommitIndex, self?.AppliedIndex ?? 0, status.LeaderId, status.Nodes.Length - 1);
     }
 
-    private ValueTask<AdminAnswer> AddAsync(AdminRequest request, CancellationToken cancellationToken) => WithAsync(async cluster =>
+    private ValueTask<AdminResponse> AddAsync(AdminRequest request, CancellationToken cancellationToken) => WithClusterAsync(async cluster =>
     {
-        var wanted = await request.ReadJsonAsync<NewMachine>(cancellationToken);
-        if (!ClusterOptions.TryParse(wanted.Addr, out var host, out var port))
+        var body = await request.ReadJsonAsync<NewMachine>(cancellationToken);
+        if (!ClusterOptions.TryParse(body.Addr, out var host, out var port))
         {
-            return AdminAnswer.BadRequest("addr must be an address and a port, such as 10.0.0.4:9100.");
+            return AdminResponse.BadRequest("addr must be an address and a port, such as 10.0.0.4:9100.");
         }
 
         await cluster.AddAsync(host, port, cancellationToken);
-        return AdminAnswer.Created(new AddedMachine(new ClusterPeer("", host, port).Addr, "expected"));
+        return AdminResponse.Created(new AddedMachine(new ClusterPeer("", host, port).Addr, "expected"));
     });
 
-    private ValueTask<AdminAnswer> RemoveAsync(AdminRequest request, CancellationToken cancellationToken) => WithAsync(async cluster =>
+    private ValueTask<AdminResponse> RemoveAsync(AdminRequest request, CancellationToken cancellationToken) => WithClusterAsync(async cluster =>
     {
         var removal = await cluster.RemoveAsync(request.Argument, isForced: request.Query("force") == "true", cancellationToken);
-        return removal.WaitingFor.IsEmpty ? AdminAnswer.Ok(removal) : AdminAnswer.Accepted(removal);
+        return removal.WaitingFor.IsEmpty ? AdminResponse.Ok(removal) : AdminResponse.Accepted(removal);
     });
 
-    private async ValueTask<AdminAnswer> WithAsync(Func<ClusterNode, Task<AdminAnswer>> answer)
+    private async ValueTask<AdminResponse> WithClusterAsync(Func<ClusterNode, Task<AdminResponse>> handler)
     {
         try
         {
-            return store.Cluster is { } cluster ? await answer(cluster) : AdminAnswer.NotFound("This server is not part of a cluster.");
+            return store.Cluster is { } cluster ? await handler(cluster) : AdminResponse.NotFound("This server is not part of a cluster.");
         }
         catch (ClusterChangeException e)
         {
-            return AdminAnswer.Conflict(e.Message);
+            return AdminResponse.Conflict(e.Message);
         }
     }
 

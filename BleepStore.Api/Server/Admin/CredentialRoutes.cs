@@ -19,40 +19,40 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
         new("PUT", "/admin/credentials/{}/status", SetStatusAsync),
     ];
 
-    private async ValueTask<AdminAnswer> ListAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
         var page = await credentials.ListAsync(request.Query("after"), limit + 1, cancellationToken);
-        return AdminAnswer.Ok(new CredentialPage([.. page.Take(limit).Select(View)], page.Length > limit ? page[limit - 1].AccessKey : null));
+        return AdminResponse.Ok(new CredentialPage([.. page.Take(limit).Select(View)], page.Length > limit ? page[limit - 1].AccessKey : null));
     }
 
-    private async ValueTask<AdminAnswer> CreateAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> CreateAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var wanted = await request.ReadJsonAsync<NewCredential>(cancellationToken);
-        if (FaultOf(wanted) is { } fault)
+        var body = await request.ReadJsonAsync<NewCredential>(cancellationToken);
+        if (Validate(body) is { } error)
         {
-            return AdminAnswer.BadRequest(fault);
+            return AdminResponse.BadRequest(error);
         }
 
-        var (created, secret, conflict) = await credentials.CreateAsync(wanted, cancellationToken);
-        return created is null ? AdminAnswer.Conflict(conflict ?? "") : AdminAnswer.Created(new CreatedCredential(
+        var (created, secret, conflict) = await credentials.CreateAsync(body, cancellationToken);
+        return created is null ? AdminResponse.Conflict(conflict ?? "") : AdminResponse.Created(new CreatedCredential(
             created.AccessKey, secret, created.AccountId, created.PrincipalId, created.DisplayName, created.Active, created.CreatedAt));
     }
 
-    private async ValueTask<AdminAnswer> GetAsync(AdminRequest request, CancellationToken cancellationToken)
-        => await credentials.FindAsync(request.Argument, cancellationToken) is { } credential ? AdminAnswer.Ok(View(credential)) : Missing;
+    private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
+        => await credentials.FindAsync(request.Argument, cancellationToken) is { } credential ? AdminResponse.Ok(View(credential)) : Missing;
 
-    private async ValueTask<AdminAnswer> DeleteAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> DeleteAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         if (await credentials.FindAsync(request.Argument, cancellationToken) is not { } credential)
         {
             return Missing;
         }
 
-        return await credentials.DeleteAsync(credential, cancellationToken) is { } conflict ? AdminAnswer.Conflict(conflict) : AdminAnswer.NoContent;
+        return await credentials.DeleteAsync(credential, cancellationToken) is { } conflict ? AdminResponse.Conflict(conflict) : AdminResponse.NoContent;
     }
 
-    private async ValueTask<AdminAnswer> SetStatusAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> SetStatusAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var status = await request.ReadJsonAsync<NewStatus>(cancellationToken);
         if (await credentials.FindAsync(request.Argument, cancellationToken) is not { } credential)
@@ -61,11 +61,11 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
         }
 
         return await credentials.SetActiveAsync(credential, status.Active, cancellationToken) is { } conflict
-            ? AdminAnswer.Conflict(conflict)
-            : AdminAnswer.Ok(View(credential with { Active = status.Active }));
+            ? AdminResponse.Conflict(conflict)
+            : AdminResponse.Ok(View(credential with { Active = status.Active }));
     }
 
-    private static AdminAnswer Missing => AdminAnswer.NotFound("There is no such access key.");
+    private static AdminResponse Missing => AdminResponse.NotFound("There is no such access key.");
 
     private static CredentialView View(CredentialRecord credential) => new(
         credential.AccessKey,
@@ -77,16 +77,16 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
         credential.Origin == CredentialOrigin.Admin ? "admin" : "configuration",
         credential.CreatedAt);
 
-    private static string? FaultOf(NewCredential wanted)
-        => wanted.AccessKey is { } accessKey && !AccessKeys.IsAccessKey(accessKey) ? $"access_key must be {AccessKeys.AllowedAccessKeys}."
-            : wanted.SecretKey is { } secret && !AccessKeys.IsSecretKey(secret) ? $"secret_key must be {AccessKeys.AllowedSecretKeys}."
-            : IsUnfit(wanted.Account) ? "account must be at most 128 visible characters."
-            : IsUnfit(wanted.Id) ? "id must be at most 128 visible characters."
-            : IsUnfit(wanted.DisplayName) ? "display_name must be at most 128 visible characters."
-            : IsUnfit(wanted.Email) ? "email must be at most 128 visible characters."
+    private static string? Validate(NewCredential body)
+        => body.AccessKey is { } accessKey && !AccessKeys.IsAccessKey(accessKey) ? $"access_key must be {AccessKeys.AllowedAccessKeys}."
+            : body.SecretKey is { } secret && !AccessKeys.IsSecretKey(secret) ? $"secret_key must be {AccessKeys.AllowedSecretKeys}."
+            : IsInvalidName(body.Account) ? "account must be at most 128 visible characters."
+            : IsInvalidName(body.Id) ? "id must be at most 128 visible characters."
+            : IsInvalidName(body.DisplayName) ? "display_name must be at most 128 visible characters."
+            : IsInvalidName(body.Email) ? "email must be at most 128 visible characters."
             : null;
 
-    private static bool IsUnfit(string? text)
+    private static bool IsInvalidName(string? text)
         => text is not null && (string.IsNullOrWhiteSpace(text) || text.Length > MaxNameLength || text.Any(char.IsControl));
 
     /// <summary>A request to enable or disable an access key.</summary>

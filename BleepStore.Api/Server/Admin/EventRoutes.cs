@@ -13,116 +13,116 @@ namespace BleepStore.Api.Server.Admin;
 internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings settings, DeliveryCounts counts, LiveEvents live, EventIntents intents, IMetadataStore metadata, TimeProvider time) : IAdminRoutes
 {
     private const int PageSize = 100;
-    private const int MostPerRequest = 1000;
+    private const int MaxPageSize = 1000;
 
     public IEnumerable<AdminRoute> Routes =>
     [
         new("GET", "/admin/events", ShowAsync),
-        new("GET", "/admin/events/stream", (_, _) => ValueTask.FromResult(AdminAnswer.Lines(live.WatchAsync))),
+        new("GET", "/admin/events/stream", (_, _) => ValueTask.FromResult(AdminResponse.Lines(live.WatchAsync))),
         new("POST", "/admin/events/replay", ReplayAsync),
         new("GET", "/admin/events/dead-letters", ListAsync),
-        new("POST", "/admin/events/dead-letters/resend", (request, cancellationToken) => TakeAsync(request, sendsAgain: true, cancellationToken)),
-        new("DELETE", "/admin/events/dead-letters", (request, cancellationToken) => TakeAsync(request, sendsAgain: false, cancellationToken)),
+        new("POST", "/admin/events/dead-letters/resend", (request, cancellationToken) => RemoveDeadLettersAsync(request, resend: true, cancellationToken)),
+        new("DELETE", "/admin/events/dead-letters", (request, cancellationToken) => RemoveDeadLettersAsync(request, resend: false, cancellationToken)),
     ];
 
-    private async ValueTask<AdminAnswer> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var waiting = await metadata.CountEventsAsync(cancellationToken);
         var oldest = (await metadata.ReadOutboxAsync(0, 1, cancellationToken)).FirstOrDefault();
         var known = counts.Targets.ToDictionary(StringComparer.Ordinal);
-        return AdminAnswer.Ok(new EventsView(
+        return AdminResponse.Ok(new EventsView(
             waiting.Events,
             waiting.DeadLetters,
             oldest?.Intent.Time,
             delivery.IsFull,
             [.. settings.Targets.Select(target => known.GetValueOrDefault(target.Name) is { } count
-                ? new TargetView(target.Name, count.Delivered, count.Refused, count.Fault)
+                ? new TargetView(target.Name, count.Delivered, count.Rejected, count.PauseReason)
                 : new TargetView(target.Name, Delivered: 0, Refused: 0, Fault: null))]));
     }
 
     /// <summary>Publishes a new creation event for each object modified since the given time.</summary>
-    private async ValueTask<AdminAnswer> ReplayAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ReplayAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var since = DateTimeOffset.MinValue;
         if (request.Query("since") is { } text && !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out since))
         {
-            return AdminAnswer.BadRequest("since must be a time such as 2026-01-31T12:00:00Z.");
+            return AdminResponse.BadRequest("since must be a time such as 2026-01-31T12:00:00Z.");
         }
 
         if (await metadata.FindBucketAsync(request.Query("bucket") ?? "", cancellationToken) is not { } bucket)
         {
-            return AdminAnswer.NotFound("There is no such bucket.");
+            return AdminResponse.NotFound("There is no such bucket.");
         }
 
-        var told = 0;
+        var replayed = 0;
         for (string? after = null; ;)
         {
             var page = await metadata.ListObjectsAsync(bucket.BucketId, new ListQuery(request.Query("prefix") ?? "", Delimiter: "", after, PageSize), cancellationToken);
-            if (intents.OfStore(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", bucket) is not { } intent)
+            if (intents.ForServer(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", bucket) is not { } intent)
             {
-                return AdminAnswer.Conflict("No event target is configured for objects in this bucket.");
+                return AdminResponse.Conflict("No event target is configured for objects in this bucket.");
             }
 
             ImmutableArray<(string, long)> objects = [.. page.Objects.Where(record => record.LastModified >= since).Select(record => (record.Key, record.Order))];
             if (objects.Length > 0)
             {
-                told += await metadata.ExecuteAsync(
+                replayed += await metadata.ExecuteAsync(
                     new TellAgain { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Objects = objects, Event = intent }, cancellationToken);
-                intents.Made(intent);
+                intents.OnCommitted(intent);
             }
 
             if (page.NextAfter is null)
             {
-                return AdminAnswer.Ok(new TakenView(told));
+                return AdminResponse.Ok(new TakenView(replayed));
             }
 
             after = page.NextAfter;
         }
     }
 
-    private async ValueTask<AdminAnswer> ListAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var limit = AdminPipeline.ParseLimit(request.Query("limit"), PageSize, MostPerRequest);
-        var letters = await metadata.ListDeadLettersAsync(ParsePlace(request.Query("after")), limit, cancellationToken);
-        return AdminAnswer.Ok(new LetterPage(
+        var limit = AdminPipeline.ParseLimit(request.Query("limit"), PageSize, MaxPageSize);
+        var letters = await metadata.ListDeadLettersAsync(ParsePosition(request.Query("after")), limit, cancellationToken);
+        return AdminResponse.Ok(new LetterPage(
             [.. letters.Select(letter => new LetterView(
-                PlaceOf(letter), letter.Event.Id, letter.Event.Intent.Type.Length > 0 ? letter.Event.Intent.Type : letter.Event.Intent.Name, letter.Event.Target,
+                FormatPosition(letter), letter.Event.Id, letter.Event.Intent.Type.Length > 0 ? letter.Event.Intent.Type : letter.Event.Intent.Name, letter.Event.Target,
                 letter.Event.Bucket, letter.Event.Key, letter.Event.Intent.Time, letter.Reason, letter.Attempts, letter.FailedAt))],
-            letters.Length == limit ? PlaceOf(letters[^1]) : null));
+            letters.Length == limit ? FormatPosition(letters[^1]) : null));
     }
 
     /// <summary>Resends or deletes one dead letter (<c>letter=</c>) or all of them, and returns the count.</summary>
-    private async ValueTask<AdminAnswer> TakeAsync(AdminRequest request, bool sendsAgain, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> RemoveDeadLettersAsync(AdminRequest request, bool resend, CancellationToken cancellationToken)
     {
-        var named = ParsePlace(request.Query("letter"));
+        var named = ParsePosition(request.Query("letter"));
         if (named is null && request.Query("all") != "true")
         {
-            return AdminAnswer.BadRequest("Specify a dead letter with letter=ID, or pass all=true.");
+            return AdminResponse.BadRequest("Specify a dead letter with letter=ID, or pass all=true.");
         }
 
         var taken = 0;
-        for (var isMore = true; isMore;)
+        for (var hasMore = true; hasMore;)
         {
-            ImmutableArray<(long, int)> places = named is { } place
-                ? [place]
-                : [.. (await metadata.ListDeadLettersAsync(after: null, MostPerRequest, cancellationToken)).Select(letter => letter.Event.Place)];
-            taken += await metadata.ExecuteAsync(new TakeDeadLetters { Time = time.GetUtcNow(), Letters = places, SendsAgain = sendsAgain }, cancellationToken);
-            isMore = places.Length == MostPerRequest;
+            ImmutableArray<(long, int)> positions = named is { } position
+                ? [position]
+                : [.. (await metadata.ListDeadLettersAsync(after: null, MaxPageSize, cancellationToken)).Select(letter => letter.Event.Place)];
+            taken += await metadata.ExecuteAsync(new TakeDeadLetters { Time = time.GetUtcNow(), Letters = positions, SendsAgain = resend }, cancellationToken);
+            hasMore = positions.Length == MaxPageSize;
         }
 
         // Rewind after the loop, or events that fail again could be resent repeatedly by this request.
         delivery.Rewind();
-        return AdminAnswer.Ok(new TakenView(taken));
+        return AdminResponse.Ok(new TakenView(taken));
     }
 
-    private static string PlaceOf(DeadLetter letter) => string.Create(CultureInfo.InvariantCulture, $"{letter.Event.Sequence}.{letter.Event.Ordinal}");
+    private static string FormatPosition(DeadLetter letter) => string.Create(CultureInfo.InvariantCulture, $"{letter.Event.Sequence}.{letter.Event.Ordinal}");
 
-    private static (long Sequence, int Ordinal)? ParsePlace(string? text)
+    private static (long Sequence, int Ordinal)? ParsePosition(string? text)
         => text is null ? null
             : text.Split('.') is [var sequence, var ordinal]
                 && long.TryParse(sequence, NumberStyles.None, CultureInfo.InvariantCulture, out var first)
                 && int.TryParse(ordinal, NumberStyles.None, CultureInfo.InvariantCulture, out var second) ? (first, second)
-            : throw new AdminException(AdminAnswer.BadRequest("Invalid dead letter ID. Use an ID from the dead-letter list, such as 42.0."));
+            : throw new AdminException(AdminResponse.BadRequest("Invalid dead letter ID. Use an ID from the dead-letter list, such as 42.0."));
 
     /// <summary>The event delivery status.</summary>
     /// <param name="Pending">The number of events awaiting delivery.</param>

@@ -22,7 +22,7 @@ internal sealed class IdentityRoutes(IMetadataStore metadata, CredentialStore cr
         .. RoutesOf("/admin/users", IdentityKind.User),
         .. RoutesOf("/admin/groups", IdentityKind.Group),
         new("POST", "/admin/users/{}/keys", CreateKeyAsync),
-        new("PUT", "/admin/users/{}/groups", (request, token) => SetGroupAsync(request, name => new JoinGroup(name, IamLimits.MaxGroupsOfUser), token)),
+        new("PUT", "/admin/users/{}/groups", (request, token) => SetGroupAsync(request, name => new JoinGroup(name, IamLimits.MaxGroupsPerUser), token)),
         new("DELETE", "/admin/users/{}/groups", (request, token) => SetGroupAsync(request, name => new LeaveGroup(name), token)),
     ];
 
@@ -34,78 +34,78 @@ internal sealed class IdentityRoutes(IMetadataStore metadata, CredentialStore cr
         new("DELETE", path + "/{}", (request, token) => DeleteAsync(request, kind, token)),
     ];
 
-    private async ValueTask<AdminAnswer> ListAccountsAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ListAccountsAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
         var page = await metadata.ListAccountsAsync(request.Query("after"), limit + 1, cancellationToken);
-        return AdminAnswer.Ok(new AccountPage(
+        return AdminResponse.Ok(new AccountPage(
             [.. page.Take(limit).Select(account => new AccountView(account.Id, AccountNumber.Of(account.Id), account.DisplayName, account.Email))],
             page.Length > limit ? page[limit - 1].Id : null));
     }
 
-    private async ValueTask<AdminAnswer> ListAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var page = await metadata.ListIdentitiesAsync(account, kind, request.Query("after"), limit + 1, cancellationToken);
         var items = page.Take(limit).Select(AdminIdentity.View).ToArray();
         var next = page.Length > limit ? page[limit - 1].Name : null;
-        return AdminAnswer.Ok(kind == IdentityKind.User ? new UserPage(items, next) : new GroupPage(items, next));
+        return AdminResponse.Ok(kind == IdentityKind.User ? new UserPage(items, next) : new GroupPage(items, next));
     }
 
-    private async ValueTask<AdminAnswer> CreateAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> CreateAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
-        var wanted = await request.ReadJsonAsync<NewIdentity>(cancellationToken);
-        if (!IamNames.IsName(wanted.Name, kind == IdentityKind.User ? IamLimits.MaxUserName : IamLimits.MaxName))
+        var body = await request.ReadJsonAsync<NewIdentity>(cancellationToken);
+        if (!IamNames.IsName(body.Name, kind == IdentityKind.User ? IamLimits.MaxUserName : IamLimits.MaxName))
         {
-            return AdminAnswer.BadRequest("name must be 1 to 64 letters, digits and the characters + = , . @ _ - (128 for a group).");
+            return AdminResponse.BadRequest("name must be 1 to 64 letters, digits and the characters + = , . @ _ - (128 for a group).");
         }
 
-        if (wanted.Path is { } path && !IamNames.IsPath(path))
+        if (body.Path is { } path && !IamNames.IsPath(path))
         {
-            return AdminAnswer.BadRequest("path must begin and end with a slash.");
+            return AdminResponse.BadRequest("path must begin and end with a slash.");
         }
 
         var identity = new IdentityRecord
         {
             AccountId = account,
             Kind = kind,
-            Name = wanted.Name,
+            Name = body.Name,
             Id = IdentityIds.Create(kind),
-            Path = wanted.Path ?? "/",
+            Path = body.Path ?? "/",
             CreatedAt = time.GetUtcNow(),
             Origin = CredentialOrigin.Admin,
         };
-        var status = await metadata.ExecuteAsync(IamWords.Creation(identity), cancellationToken);
-        return status == IdentityStatus.Done ? AdminAnswer.Created(AdminIdentity.View(identity)) : AdminIdentity.Refuse(status, kind, wanted.Name);
+        var status = await metadata.ExecuteAsync(IamConventions.CreateCommand(identity), cancellationToken);
+        return status == IdentityStatus.Done ? AdminResponse.Created(AdminIdentity.View(identity)) : AdminIdentity.ToError(status, kind, body.Name);
     }
 
-    private async ValueTask<AdminAnswer> GetAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> GetAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         return await metadata.FindIdentityAsync(account, kind, request.Argument, cancellationToken) is { } identity
-            ? AdminAnswer.Ok(AdminIdentity.View(identity))
-            : AdminIdentity.Refuse(IdentityStatus.Missing, kind, request.Argument);
+            ? AdminResponse.Ok(AdminIdentity.View(identity))
+            : AdminIdentity.ToError(IdentityStatus.Missing, kind, request.Argument);
     }
 
-    private async ValueTask<AdminAnswer> DeleteAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> DeleteAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         if (request.Query("force") is "true" or ""
             && await metadata.FindIdentityAsync(account, kind, request.Argument, cancellationToken) is { } identity
-            && await StripAsync(identity, cancellationToken) is { } conflict)
+            && await RemoveDependenciesAsync(identity, cancellationToken) is { } conflict)
         {
-            return AdminAnswer.Conflict(conflict);
+            return AdminResponse.Conflict(conflict);
         }
 
         var status = await metadata.ExecuteAsync(
             new DeleteIdentity { Time = time.GetUtcNow(), AccountId = account, Kind = kind, Name = request.Argument }, cancellationToken);
-        return status == IdentityStatus.Done ? AdminAnswer.NoContent : AdminIdentity.Refuse(status, kind, request.Argument);
+        return status == IdentityStatus.Done ? AdminResponse.NoContent : AdminIdentity.ToError(status, kind, request.Argument);
     }
 
     /// <summary>Removes an identity's keys, policies and group memberships. Returns a conflict message, or null on success.</summary>
-    private async ValueTask<string?> StripAsync(IdentityRecord identity, CancellationToken cancellationToken)
+    private async ValueTask<string?> RemoveDependenciesAsync(IdentityRecord identity, CancellationToken cancellationToken)
     {
         foreach (var accessKey in identity.AccessKeys)
         {
@@ -117,7 +117,7 @@ internal sealed class IdentityRoutes(IMetadataStore metadata, CredentialStore cr
         }
 
         var changes = identity.InlinePolicies.Keys.Select(name => (IdentityChange)new RemoveInlinePolicy(name))
-            .Concat(identity.AttachedPolicies.Select(arn => new DetachPolicy(arn, ManagedPolicy.OwnNameOf(arn))))
+            .Concat(identity.AttachedPolicies.Select(arn => new DetachPolicy(arn, ManagedPolicy.FindCustomerManagedName(arn))))
             .Concat(identity.Groups.Select(group => new LeaveGroup(group)));
         foreach (var change in changes)
         {
@@ -127,32 +127,32 @@ internal sealed class IdentityRoutes(IMetadataStore metadata, CredentialStore cr
         return null;
     }
 
-    private async ValueTask<AdminAnswer> CreateKeyAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> CreateKeyAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         if (await metadata.FindIdentityAsync(account, IdentityKind.User, request.Argument, cancellationToken) is not { } user)
         {
-            return AdminIdentity.Refuse(IdentityStatus.Missing, IdentityKind.User, request.Argument);
+            return AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.User, request.Argument);
         }
 
         var (credential, secret) = credentials.Generate(user, user.Name);
         var status = await metadata.ExecuteAsync(
             new CreateAccessKey { Time = credential.CreatedAt, Credential = credential, Limit = IamLimits.MaxAccessKeys }, cancellationToken);
         return status == IdentityStatus.Done
-            ? AdminAnswer.Created(new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt))
-            : AdminIdentity.Refuse(status, IdentityKind.User, user.Name);
+            ? AdminResponse.Created(new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt))
+            : AdminIdentity.ToError(status, IdentityKind.User, user.Name);
     }
 
-    private async ValueTask<AdminAnswer> SetGroupAsync(AdminRequest request, Func<string, IdentityChange> change, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> SetGroupAsync(AdminRequest request, Func<string, IdentityChange> change, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
-        var group = request.Query("name") ?? throw new AdminException(AdminAnswer.BadRequest("name must be the name of a group."));
+        var group = request.Query("name") ?? throw new AdminException(AdminResponse.BadRequest("name must be the name of a group."));
         var status = await ChangeAsync(account, IdentityKind.User, request.Argument, change(group), cancellationToken);
         return status switch
         {
-            IdentityStatus.Done => AdminAnswer.NoContent,
-            IdentityStatus.PartMissing => AdminIdentity.Refuse(IdentityStatus.Missing, IdentityKind.Group, group),
-            _ => AdminIdentity.Refuse(status, IdentityKind.User, request.Argument),
+            IdentityStatus.Done => AdminResponse.NoContent,
+            IdentityStatus.PartMissing => AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.Group, group),
+            _ => AdminIdentity.ToError(status, IdentityKind.User, request.Argument),
         };
     }
 

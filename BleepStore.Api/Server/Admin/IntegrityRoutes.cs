@@ -9,46 +9,46 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
     public IEnumerable<AdminRoute> Routes =>
     [
         new("POST", "/admin/scrub", StartScrubAsync),
-        new("GET", "/admin/scrub", (_, _) => ValueTask.FromResult(AdminAnswer.Ok(ViewScrub()))),
+        new("GET", "/admin/scrub", (_, _) => ValueTask.FromResult(AdminResponse.Ok(ViewScrub()))),
         new("DELETE", "/admin/scrub", StopScrubAsync),
         new("POST", "/admin/fsck", StartFsckAsync),
-        new("GET", "/admin/fsck", (_, _) => ValueTask.FromResult(AdminAnswer.Ok(View(checks.Fsck.Run)))),
+        new("GET", "/admin/fsck", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View(checks.Fsck.Run)))),
         new("DELETE", "/admin/fsck", StopFsckAsync),
     ];
 
-    private ValueTask<AdminAnswer> StartScrubAsync(AdminRequest request, CancellationToken cancellationToken)
+    private ValueTask<AdminResponse> StartScrubAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var rate = options.Rate;
         if (request.Query("rate") is { } text && !ByteSizes.TryParse(text, out rate))
         {
-            return ValueTask.FromResult(AdminAnswer.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for unlimited."));
+            return ValueTask.FromResult(AdminResponse.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for unlimited."));
         }
 
         var started = checks.TryStartScrub(rate, Flag(request, "checksums"), Flag(request, "restart"));
-        return ValueTask.FromResult(started is null ? AdminAnswer.Conflict("A scrub is running.") : AdminAnswer.Accepted(ViewScrub()));
+        return ValueTask.FromResult(started is null ? AdminResponse.Conflict("A scrub is running.") : AdminResponse.Accepted(ViewScrub()));
     }
 
-    private async ValueTask<AdminAnswer> StopScrubAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> StopScrubAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await checks.Scrub.StopAsync();
-        return AdminAnswer.Ok(ViewScrub());
+        return AdminResponse.Ok(ViewScrub());
     }
 
-    private ValueTask<AdminAnswer> StartFsckAsync(AdminRequest request, CancellationToken cancellationToken)
+    private ValueTask<AdminResponse> StartFsckAsync(AdminRequest request, CancellationToken cancellationToken)
         => ValueTask.FromResult(
-            checks.TryStartFsck() is { } started ? AdminAnswer.Accepted(View(started)) : AdminAnswer.Conflict("A fsck is running."));
+            checks.TryStartFsck() is { } started ? AdminResponse.Accepted(View(started)) : AdminResponse.Conflict("A fsck is running."));
 
-    private async ValueTask<AdminAnswer> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await checks.Fsck.StopAsync();
-        return AdminAnswer.Ok(View(checks.Fsck.Run));
+        return AdminResponse.Ok(View(checks.Fsck.Run));
     }
 
     private static bool Flag(AdminRequest request, string name) => request.Query(name) switch
     {
         null or "false" => false,
         "true" or "" => true,
-        _ => throw new AdminException(AdminAnswer.BadRequest($"{name} must be true or false.")),
+        _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
     };
 
     private ScrubView ViewScrub() => new(View(checks.Scrub.Run), checks.ScrubbedUpTo?.ToString(), checks.LastScrubbed);

@@ -7,12 +7,12 @@ internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges
 {
     public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/metrics", GetAsync)];
 
-    private async ValueTask<AdminAnswer> GetAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await gauges.RefreshAsync(cancellationToken);
         var metrics = new Dictionary<string, SeriesView[]>(StringComparer.Ordinal);
         registry.Collect(family => metrics.Add(family.Name, [.. family.Series().Select(View)]));
-        return AdminAnswer.Ok(new MetricsView(metrics));
+        return AdminResponse.Ok(new MetricsView(metrics));
     }
 
     private static SeriesView View(MetricSeries series) => series switch

@@ -10,27 +10,27 @@ namespace BleepStore.Api.Server.Admin;
 /// <summary>Routes for the inline policies (<c>/policies</c>) and managed policies (<c>/attachments</c>) of users and groups.</summary>
 internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accounts, TimeProvider time) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [.. RoutesOf("/admin/users/{}", Holder.User), .. RoutesOf("/admin/groups/{}", Holder.Group)];
+    public IEnumerable<AdminRoute> Routes => [.. RoutesOf("/admin/users/{}", IamEntityType.User), .. RoutesOf("/admin/groups/{}", IamEntityType.Group)];
 
-    private IEnumerable<AdminRoute> RoutesOf(string path, Holder holder) =>
+    private IEnumerable<AdminRoute> RoutesOf(string path, IamEntityType holder) =>
     [
         new("GET", path + "/policies", (request, token) => ListAsync(request, holder, token)),
         new("PUT", path + "/policies", (request, token) => PutAsync(request, holder, token)),
         new("DELETE", path + "/policies", (request, token) => ChangeAsync(request, holder, new RemoveInlinePolicy(NameOf(request)), token)),
         new("PUT", path + "/attachments", (request, token) => AttachAsync(request, holder, token)),
         new("DELETE", path + "/attachments", (request, token) =>
-            ChangeAsync(request, holder, new DetachPolicy(ArnOf(request), ManagedPolicy.OwnNameOf(ArnOf(request))), token)),
+            ChangeAsync(request, holder, new DetachPolicy(ArnOf(request), ManagedPolicy.FindCustomerManagedName(ArnOf(request))), token)),
     ];
 
-    private async ValueTask<AdminAnswer> ListAsync(AdminRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, IamEntityType holder, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         return await metadata.FindIdentityAsync(account, holder.Kind, request.Argument, cancellationToken) is { } identity
-            ? AdminAnswer.Ok(new PoliciesView(identity.InlinePolicies, identity.AttachedPolicies))
-            : AdminIdentity.Refuse(IdentityStatus.Missing, holder.Kind, request.Argument);
+            ? AdminResponse.Ok(new PoliciesView(identity.InlinePolicies, identity.AttachedPolicies))
+            : AdminIdentity.ToError(IdentityStatus.Missing, holder.Kind, request.Argument);
     }
 
-    private async ValueTask<AdminAnswer> PutAsync(AdminRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> PutAsync(AdminRequest request, IamEntityType holder, CancellationToken cancellationToken)
     {
         var name = NameOf(request);
         var document = await request.ReadTextAsync(cancellationToken);
@@ -40,37 +40,37 @@ internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accoun
         }
         catch (PolicyException e)
         {
-            return AdminAnswer.BadRequest($"The body must be a policy. {e.Explanation}");
+            return AdminResponse.BadRequest($"The body must be a policy. {e.Explanation}");
         }
 
         return await ChangeAsync(request, holder, new SetInlinePolicy(name, document, holder.MaxCharacters), cancellationToken);
     }
 
-    private async ValueTask<AdminAnswer> AttachAsync(AdminRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> AttachAsync(AdminRequest request, IamEntityType holder, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var arn = ArnOf(request);
         return await metadata.FindManagedPolicyAsync(account, arn, cancellationToken) is null
-            ? AdminIdentity.Refuse(IdentityStatus.Missing, IdentityKind.Policy, arn)
-            : await ChangeAsync(request, holder, new AttachPolicy(arn, ManagedPolicy.OwnNameOf(arn), IamLimits.MaxAttachedPolicies), cancellationToken);
+            ? AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.Policy, arn)
+            : await ChangeAsync(request, holder, new AttachPolicy(arn, ManagedPolicy.FindCustomerManagedName(arn), IamLimits.MaxAttachedPolicies), cancellationToken);
     }
 
-    private async ValueTask<AdminAnswer> ChangeAsync(AdminRequest request, Holder holder, IdentityChange change, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ChangeAsync(AdminRequest request, IamEntityType holder, IdentityChange change, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var status = await metadata.ExecuteAsync(
             new ChangeIdentity { Time = time.GetUtcNow(), AccountId = account, Kind = holder.Kind, Name = request.Argument, Change = change },
             cancellationToken);
-        return status == IdentityStatus.Done ? AdminAnswer.NoContent : AdminIdentity.Refuse(status, holder.Kind, request.Argument);
+        return status == IdentityStatus.Done ? AdminResponse.NoContent : AdminIdentity.ToError(status, holder.Kind, request.Argument);
     }
 
     private static string NameOf(AdminRequest request)
         => request.Query("name") is { } name && IamNames.IsName(name, IamLimits.MaxName)
             ? name
-            : throw new AdminException(AdminAnswer.BadRequest("name must be the name of a policy: letters, digits and the characters + = , . @ _ -"));
+            : throw new AdminException(AdminResponse.BadRequest("name must be the name of a policy: letters, digits and the characters + = , . @ _ -"));
 
     private static string ArnOf(AdminRequest request)
-        => request.Query("arn") ?? throw new AdminException(AdminAnswer.BadRequest("arn must be the ARN of a managed policy."));
+        => request.Query("arn") ?? throw new AdminException(AdminResponse.BadRequest("arn must be the ARN of a managed policy."));
 
     internal sealed record PoliciesView(IReadOnlyDictionary<string, string> Policies, IReadOnlyList<string> Attached);
 }

@@ -28,41 +28,41 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, HostEnvironmentValue
     public IEnumerable<AdminRoute> Routes =>
     [
         new("POST", "/admin/restore", StartAsync),
-        new("GET", "/admin/restore", (_, _) => ValueTask.FromResult(AdminAnswer.Ok(View()))),
+        new("GET", "/admin/restore", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View()))),
         new("DELETE", "/admin/restore", StopAsync),
     ];
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
-    private async ValueTask<AdminAnswer> StartAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> StartAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var body = await request.ReadJsonAsync<RestoreRequest>(cancellationToken);
         if (!BucketName.IsValid(body.Bucket) || !BucketName.IsValid(body.ToBucket ?? body.Bucket))
         {
-            return AdminAnswer.BadRequest("bucket and to_bucket must be valid bucket names.");
+            return AdminResponse.BadRequest("bucket and to_bucket must be valid bucket names.");
         }
 
         if (body.Snapshot?.Any(char.IsControl) == true)
         {
-            return AdminAnswer.BadRequest("snapshot must be a snapshot name, a name prefix or a time.");
+            return AdminResponse.BadRequest("snapshot must be a snapshot name, a name prefix or a time.");
         }
 
         try
         {
             var target = BackupTargets.Open(body.RequireTarget(), () => body.ResolveAccess(environment.Variables));
             return await jobs.TryStartAsync(target, new BucketRestoreSettings(body.Bucket, body.Prefix ?? "", body.Snapshot, body.ToBucket, body.Overwrite, body.DryRun))
-                ? AdminAnswer.Accepted(View())
-                : AdminAnswer.Conflict("A restore is running. Use GET /admin/restore for its status, or DELETE to cancel it.");
+                ? AdminResponse.Accepted(View())
+                : AdminResponse.Conflict("A restore is running. Use GET /admin/restore for its status, or DELETE to cancel it.");
         }
         catch (BackupTargetException e)
         {
-            return AdminAnswer.BadRequest(e.Message);
+            return AdminResponse.BadRequest(e.Message);
         }
     }
 
-    private async ValueTask<AdminAnswer> StopAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> StopAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await jobs.Slot.StopAsync();
-        return AdminAnswer.Ok(View());
+        return AdminResponse.Ok(View());
     }
 
     private RestoreView View()

@@ -8,20 +8,20 @@ internal sealed class RootKeyRoutes(RootKey rootKey, RootKeyRotation rotation) :
 {
     public IEnumerable<AdminRoute> Routes =>
     [
-        new("GET", "/admin/root-key", (_, _) => ValueTask.FromResult(AdminAnswer.Ok(View(rewrapped: null)))),
+        new("GET", "/admin/root-key", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View(rewrapped: null)))),
         new("POST", "/admin/root-key/rotate", RotateAsync),
     ];
 
-    private async ValueTask<AdminAnswer> RotateAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> RotateAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         try
         {
             // Rotation must run to completion even if the client disconnects.
-            return AdminAnswer.Ok(View(await rotation.RotateAsync(force: request.Query("force") == "true", CancellationToken.None)));
+            return AdminResponse.Ok(View(await rotation.RotateAsync(force: request.Query("force") == "true", CancellationToken.None)));
         }
         catch (RootKeyException e)
         {
-            return AdminAnswer.Conflict(e.Message);
+            return AdminResponse.Conflict(e.Message);
         }
     }
 

@@ -19,10 +19,10 @@ internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options,
         new("GET", "/admin/config", GetConfigurationAsync),
     ];
 
-    private async ValueTask<AdminAnswer> GetStatusAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> GetStatusAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var counters = await store.Metadata.CountAllAsync(cancellationToken);
-        return AdminAnswer.Ok(new ServerStatus(
+        return AdminResponse.Ok(new ServerStatus(
             BuildInformation.Version,
             Mode: "embedded",
             _startedAt,
@@ -40,12 +40,12 @@ internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options,
             counters.Bytes));
     }
 
-    private ValueTask<AdminAnswer> GetConfigurationAsync(AdminRequest request, CancellationToken cancellationToken)
+    private ValueTask<AdminResponse> GetConfigurationAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var settings = options.Effective.ToDictionary(
             setting => setting.Key,
             setting => new SettingView(setting.IsSecret && setting.Value.Length > 0 ? Redacted : setting.Value, setting.Origin ?? "default"));
-        return ValueTask.FromResult(AdminAnswer.Ok(new SettingsView(settings)));
+        return ValueTask.FromResult(AdminResponse.Ok(new SettingsView(settings)));
     }
 
     internal sealed record MetadataStatus(string Engine, bool IsDurable, long? FreeBytes);

@@ -15,7 +15,7 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
     [
         new("GET", "/admin/storage", ShowAsync),
         new("POST", "/admin/storage/claim", ClaimAsync),
-        new("GET", "/admin/orphans", (_, _) => ValueTask.FromResult(AdminAnswer.Lines(token => ScanAsync(includeForeign: true, delete: false, token)))),
+        new("GET", "/admin/orphans", (_, _) => ValueTask.FromResult(AdminResponse.Lines(token => ScanAsync(includeForeign: true, delete: false, token)))),
         new("DELETE", "/admin/orphans", PurgeAsync),
     ];
 
@@ -23,30 +23,30 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
     {
         null or "false" => false,
         "true" => true,
-        _ => throw new AdminException(AdminAnswer.BadRequest($"{name} must be true or false.")),
+        _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
     };
 
-    private async ValueTask<AdminAnswer> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await ownership.VerifyAsync(cancellationToken);
-        return AdminAnswer.Ok(OwnershipView.Of(options, ownership));
+        return AdminResponse.Ok(OwnershipView.Of(options, ownership));
     }
 
-    private async ValueTask<AdminAnswer> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         // A disk that was unmounted also causes a mismatch, and claiming its mount point would disown the real disk.
         await storage.CheckHealthAsync(cancellationToken);
         return await ownership.ClaimAsync(cancellationToken)
-            ? AdminAnswer.Ok(OwnershipView.Of(options, ownership))
-            : AdminAnswer.Conflict($"Failed to claim the storage. {ownership.Mismatch}");
+            ? AdminResponse.Ok(OwnershipView.Of(options, ownership))
+            : AdminResponse.Conflict($"Failed to claim the storage. {ownership.Mismatch}");
     }
 
-    private async ValueTask<AdminAnswer> PurgeAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> PurgeAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var (includeForeign, isDryRun) = (ParseFlag(request, "include_foreign"), ParseFlag(request, "dry_run"));
-        return !ownership.IsTracked ? AdminAnswer.Conflict("Cannot purge orphans: an in-memory store cannot prove that it owns the storage.")
-            : !await ownership.VerifyAsync(cancellationToken) ? AdminAnswer.Conflict($"Cannot purge orphans. {ownership.Mismatch}")
-            : AdminAnswer.Lines(token => ScanAsync(includeForeign, delete: !isDryRun, token));
+        return !ownership.IsTracked ? AdminResponse.Conflict("Cannot purge orphans: an in-memory store cannot prove that it owns the storage.")
+            : !await ownership.VerifyAsync(cancellationToken) ? AdminResponse.Conflict($"Cannot purge orphans. {ownership.Mismatch}")
+            : AdminResponse.Lines(token => ScanAsync(includeForeign, delete: !isDryRun, token));
     }
 
     // The summary comes last, so a response without it was interrupted.
@@ -83,7 +83,7 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
 internal sealed record OwnershipView(string Metadata, string Storage, bool Owned, string? Mismatch)
 {
     public static OwnershipView Of(BleepStoreOptions options, StorageOwnership ownership)
-        => new(options.Metadata.Place, options.Storage.Place, ownership.Mismatch is null, ownership.Mismatch);
+        => new(options.Metadata.Location, options.Storage.Location, ownership.Mismatch is null, ownership.Mismatch);
 }
 
 /// <summary>One blob in an <c>/admin/orphans</c> response.</summary>

@@ -8,14 +8,14 @@ internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/tasks/{}", ShowAsync)];
 
-    private async ValueTask<AdminAnswer> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
         => await writes.FindAsync(request.Argument, cancellationToken) is { } outcome
-            ? AdminAnswer.Ok(new TaskView(
+            ? AdminResponse.Ok(new TaskView(
                 request.Argument,
                 outcome.Status switch { WriteStatus.Done => "done", WriteStatus.Waiting => "waiting", _ => "refused" },
                 outcome.Status is WriteStatus.Done or WriteStatus.Waiting ? null : outcome.Status.ToString(),
                 outcome.VersionId))
-            : AdminAnswer.NotFound("There is no such task, or it ended more than 15 minutes ago.");
+            : AdminResponse.NotFound("There is no such task, or it ended more than 15 minutes ago.");
 
     internal sealed record TaskView(string Id, string State, string? Reason, string? VersionId);
 }

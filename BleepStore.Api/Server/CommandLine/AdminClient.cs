@@ -12,8 +12,8 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>An admin API client. Authenticates with the admin token if one is configured, and otherwise signs with the root credentials.</summary>
 internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMessageHandler? handler = null) : IDisposable
 {
-    private readonly HttpClient _http = new(handler ?? OwnServer.CreateHandler(options.Server));
-    private readonly Uri _server = ServerOf(options, url);
+    private readonly HttpClient _http = new(handler ?? ServerConnection.CreateHandler(options.Server));
+    private readonly Uri _server = ResolveUrl(options, url);
 
     /// <summary>The base URL of the admin API.</summary>
     public Uri Server => _server;
@@ -27,8 +27,8 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
     public async Task<string> SendAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
     {
-        using var answer = await OpenAsync(method, pathAndQuery, body, cancellationToken);
-        return await answer.Content.ReadAsStringAsync(cancellationToken);
+        using var response = await OpenAsync(method, pathAndQuery, body, cancellationToken);
+        return await response.Content.ReadAsStringAsync(cancellationToken);
     }
 
     /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
@@ -36,8 +36,8 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET")
     {
-        using var answer = await OpenAsync(method, pathAndQuery, body: null, cancellationToken);
-        using var reader = new StreamReader(await answer.Content.ReadAsStreamAsync(cancellationToken));
+        using var response = await OpenAsync(method, pathAndQuery, body: null, cancellationToken);
+        using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
         while (await reader.ReadLineAsync(cancellationToken) is { } line)
         {
             yield return line;
@@ -67,16 +67,16 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
 
         try
         {
-            var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
-            if (answer.IsSuccessStatusCode)
+            var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            if (response.IsSuccessStatusCode)
             {
-                return answer;
+                return response;
             }
 
-            using (answer)
+            using (response)
             {
-                var text = await answer.Content.ReadAsStringAsync(cancellationToken);
-                throw new StartException(ExitCodes.Failure, $"Request failed ({(int)answer.StatusCode}): {MessageOf(text)}");
+                var text = await response.Content.ReadAsStringAsync(cancellationToken);
+                throw new StartException(ExitCodes.Failure, $"Request failed ({(int)response.StatusCode}): {GetErrorMessage(text)}");
             }
         }
         catch (HttpRequestException e)
@@ -85,11 +85,11 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         }
     }
 
-    private static Uri ServerOf(BleepStoreOptions options, string? url)
+    private static Uri ResolveUrl(BleepStoreOptions options, string? url)
     {
         if (url is not null)
         {
-            return Uri.TryCreate(url, UriKind.Absolute, out var asked) && asked.Scheme is "http" or "https"
+            return Uri.TryCreate(url, UriKind.Absolute, out var parsed) && parsed.Scheme is "http" or "https"
                 ? new Uri(url)
                 : throw new ConfigurationException($"--url = {url}: must be the URL of a server's admin API, such as http://127.0.0.1:9001.");
         }
@@ -100,7 +100,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             throw new ConfigurationException("server.admin_port is off or 0, so the admin API address is unknown. Specify it with --url.");
         }
 
-        return OwnServer.AddressOf(server.AdminHost, port, server.IsTls);
+        return ServerConnection.GetLocalUrl(server.AdminHost, port, server.IsTls);
     }
 
     private void Sign(HttpRequestMessage request, byte[] body)
@@ -122,7 +122,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             "Authorization", $"{SignatureV4.Algorithm} Credential={options.Auth.AccessKey}/{scope}, SignedHeaders={signed}, Signature={signature}");
     }
 
-    private static string MessageOf(string text)
+    private static string GetErrorMessage(string text)
     {
         try
         {

@@ -17,7 +17,7 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>Creates, lists, verifies and prunes backups. If a server has the store open, the backup is delegated to it.</summary>
 internal static class BackupCommand
 {
-    private static readonly JsonSerializerOptions OneLine = new(AdminAnswer.Json) { WriteIndented = false };
+    private static readonly JsonSerializerOptions OneLine = new(AdminResponse.Json) { WriteIndented = false };
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The store is disposed once it is open.")]
     public static async Task<int> RunAsync(
@@ -34,7 +34,7 @@ internal static class BackupCommand
         StoreUnderCheck store;
         try
         {
-            store = await StoreOpening.OpenForCheckAsync(options, mayRepair: false, new HostEnvironmentValues { Variables = environment }, signals.Stop);
+            store = await StoreOpener.OpenForCheckAsync(options, mayRepair: false, new HostEnvironmentValues { Variables = environment }, signals.Stop);
         }
         catch (StartException reason)
         {
@@ -45,7 +45,7 @@ internal static class BackupCommand
         await using (store)
         {
             await using var target = BackupRegistration.OpenTarget(arguments.Target, options, arguments.Access);
-            var work = new BackupWork(store.Metadata, store.Storage, new ReaderRegistry(), FindRootKey(options, environment), TimeProvider.System)
+            var work = new BackupRunner(store.Metadata, store.Storage, new ReaderRegistry(), FindRootKey(options, environment), TimeProvider.System)
             {
                 Location = BackupRegistration.LocationOf(options),
                 Ownership = store.Ownership,
@@ -77,7 +77,7 @@ internal static class BackupCommand
 
             await output.WriteLineAsync(arguments.IsJson
                 ? JsonSerializer.Serialize(SnapshotView.Of(snapshot), (JsonTypeInfo<SnapshotView>)OneLine.GetTypeInfo(typeof(SnapshotView)))
-                : $"{name}  {snapshot.Objects} objects in {snapshot.Buckets} buckets, {CheckReport.Size(snapshot.Bytes)}"
+                : $"{name}  {snapshot.Objects} objects in {snapshot.Buckets} buckets, {CheckReport.FormatSize(snapshot.Bytes)}"
                     + (snapshot.Damaged > 0 ? $", {snapshot.Damaged} damaged" : "") + (snapshot.RootKey is null ? "" : ", with root key")
                     + (snapshot.Source is { Timeline: not Timelines.First } source ? LogText.Escape($", timeline {source.Timeline} ({source.Host}: {source.Location})", 512) : ""));
         }
@@ -125,7 +125,7 @@ internal static class BackupCommand
             await output.WriteLineAsync($"prune: --keep applies to each of {result.TimelineCount} timelines. Use --merge-timelines to count all snapshots together.");
         }
 
-        await output.WriteLineAsync($"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {CheckReport.Size(result.FreedBytes)}");
+        await output.WriteLineAsync($"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {CheckReport.FormatSize(result.FreedBytes)}");
         return result.Corrupt.Count > 0 ? ExitCodes.DamageFound : ExitCodes.Success;
     }
 

@@ -13,7 +13,7 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>Basic <c>bucket</c> commands for use without an S3 client. Requests use the root credentials.</summary>
 internal sealed class BucketCommands(CommandBuilder cli)
 {
-    private readonly Option<string?> _url = OwnServer.CreateUrlOption();
+    private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
 
     public Command Create()
     {
@@ -58,14 +58,14 @@ internal sealed class BucketCommands(CommandBuilder cli)
     private Command Request(string verb, string description, Argument[] arguments, Func<AmazonS3Client, ParseResult, CancellationToken, Task<object?>> send)
         => cli.CreateConfigured(verb, description, [.. arguments, _url], async (parsed, options, cancellationToken) =>
         {
-            var server = OwnServer.FindS3(options.Server, parsed.GetValue(_url));
-            using var handler = OwnServer.CreateHandler(options.Server);
+            var server = ServerConnection.ResolveS3Url(options.Server, parsed.GetValue(_url));
+            using var handler = ServerConnection.CreateHandler(options.Server);
             using var client = Connect(options, server, handler);
             try
             {
                 if (await send(client, parsed, cancellationToken) is { } result)
                 {
-                    await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, AdminAnswer.Json.GetTypeInfo(result.GetType())));
+                    await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, AdminResponse.Json.GetTypeInfo(result.GetType())));
                 }
 
                 return ExitCodes.Success;

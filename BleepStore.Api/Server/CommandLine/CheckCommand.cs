@@ -17,7 +17,7 @@ internal static class CheckCommand
     {
         using var signals = new StopSignals(cancellationToken);
         var options = CommonOptions.Load(arguments.File, environment, arguments.Flags, errors);
-        await using var store = await StoreOpening.OpenForCheckAsync(options, arguments.MayRepair, new HostEnvironmentValues { Variables = environment }, signals.Stop);
+        await using var store = await StoreOpener.OpenForCheckAsync(options, arguments.MayRepair, new HostEnvironmentValues { Variables = environment }, signals.Stop);
         if (store.Ownership.Mismatch is { } mismatch)
         {
             await errors.WriteLineAsync($"bleepstore: warning: {mismatch}");

@@ -35,15 +35,15 @@ internal sealed class CheckOptions
         Description = "Also verify each object's MD5 and S3 checksum, which detects swapped blobs",
     };
 
-    public IEnumerable<Option> OfFsck => [.. _common.All, _repair, _deep, _json];
+    public IEnumerable<Option> FsckOptions => [.. _common.All, _repair, _deep, _json];
 
-    public IEnumerable<Option> OfScrub => [.. _common.All, _rate, _checksums, _json];
+    public IEnumerable<Option> ScrubCommandOptions => [.. _common.All, _rate, _checksums, _json];
 
     /// <summary>Adds the data directory as a positional argument.</summary>
-    public void AddFolderTo(Command command) => _common.AddFolderTo(command);
+    public void AddFolderTo(Command command) => _common.AddDirectoryArgument(command);
 
     public CheckArguments ReadFsck(ParseResult parsed) => new(
-        _common.FileOf(parsed), _common.FlagsOf(parsed), parsed.GetValue(_json), parsed.GetValue(_repair), parsed.GetValue(_deep), Scrub: null);
+        _common.GetConfigFile(parsed), _common.GetOverrides(parsed), parsed.GetValue(_json), parsed.GetValue(_repair), parsed.GetValue(_deep), Scrub: null);
 
     /// <summary>Parses the arguments of <c>scrub</c>.</summary>
     /// <exception cref="ConfigurationException">The rate is not a valid size.</exception>
@@ -56,6 +56,6 @@ internal sealed class CheckOptions
         }
 
         var scrub = new ScrubSettings(rate, parsed.GetValue(_checksums));
-        return new CheckArguments(_common.FileOf(parsed), _common.FlagsOf(parsed), parsed.GetValue(_json), MayRepair: false, IsDeep: false, scrub);
+        return new CheckArguments(_common.GetConfigFile(parsed), _common.GetOverrides(parsed), parsed.GetValue(_json), MayRepair: false, IsDeep: false, scrub);
     }
 }

@@ -47,7 +47,7 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
             WriteLine($"{run.Name}: {failure}");
         }
 
-        WriteLine($"{run.Name}: {tally.Records} objects and parts, {Size(tally.BytesRead)} read{end}: {verdict}{repaired}{orphans}");
+        WriteLine($"{run.Name}: {tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read{end}: {verdict}{repaired}{orphans}");
     }
 
     /// <summary>Prints the name of the snapshot being created or restored.</summary>
@@ -55,7 +55,7 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
         => WriteLine(_isJson ? CheckJson.SnapshotLine(name, target) : $"snapshot {name} in {target}");
 
     /// <summary>Formats a size in binary units.</summary>
-    internal static string Size(double bytes)
+    internal static string FormatSize(double bytes)
     {
         string[] units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
         var unit = 0;
@@ -150,16 +150,16 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
             }
 
             var tally = _run.Tally();
-            var numbers = $"{tally.Records} objects and parts, {Size(tally.BytesRead)} read, {Size(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
-            var share = _run.Share is { } known ? string.Create(CultureInfo.InvariantCulture, $" {known * 100:0}%") : "";
+            var numbers = $"{tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read, {FormatSize(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
+            var percent = _run.Progress is { } known ? string.Create(CultureInfo.InvariantCulture, $" {known * 100:0}%") : "";
             if (_report._hasBar)
             {
-                var filled = (int)((_run.Share ?? 0) * BarWidth);
-                _report.ShowBar($"{_run.Name} {_run.Phase} [{new string('#', filled)}{new string(' ', BarWidth - filled)}]{share}  {numbers}");
+                var filled = (int)((_run.Progress ?? 0) * BarWidth);
+                _report.ShowBar($"{_run.Name} {_run.Phase} [{new string('#', filled)}{new string(' ', BarWidth - filled)}]{percent}  {numbers}");
             }
             else
             {
-                _report.ShowLine($"{_run.Name}: {_run.Phase}{share}, {numbers}");
+                _report.ShowLine($"{_run.Name}: {_run.Phase}{percent}, {numbers}");
             }
         }
     }

@@ -28,7 +28,7 @@ internal sealed class CommandBuilder(IReadOnlyDictionary<string, string> environ
     public Command CreateConfigured(
         string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, BleepStoreOptions, CancellationToken, Task<int>> action)
         => Create(name, description, [.. symbols, .. _common.All], (parsed, cancellationToken)
-            => action(parsed, CommonOptions.Load(_common.FileOf(parsed), environment, _common.FlagsOf(parsed), errors), cancellationToken));
+            => action(parsed, CommonOptions.Load(_common.GetConfigFile(parsed), environment, _common.GetOverrides(parsed), errors), cancellationToken));
 
     /// <summary>Creates a command that calls the admin API of a running server. Adds <c>--url</c>, <c>--config</c> and <c>--data</c>.</summary>
     public Command CreateAdmin(

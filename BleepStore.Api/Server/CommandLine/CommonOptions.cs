@@ -27,7 +27,7 @@ internal sealed class CommonOptions
     public IEnumerable<Option> All => [_config, _data];
 
     /// <summary>Adds the data directory as a positional argument.</summary>
-    public void AddFolderTo(Command command)
+    public void AddDirectoryArgument(Command command)
     {
         command.Arguments.Add(_folder);
         command.Validators.Add(result =>
@@ -45,10 +45,10 @@ internal sealed class CommonOptions
     }
 
     /// <summary>Returns the configuration file, or null for the default.</summary>
-    public string? FileOf(ParseResult parsed) => parsed.GetValue(_config);
+    public string? GetConfigFile(ParseResult parsed) => parsed.GetValue(_config);
 
     /// <summary>Returns the configuration overrides from flags, keyed by path.</summary>
-    public Dictionary<string, SourcedValue> FlagsOf(ParseResult parsed)
+    public Dictionary<string, SourcedValue> GetOverrides(ParseResult parsed)
     {
         var flags = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
         if ((parsed.GetValue(_data) ?? parsed.GetValue(_folder)) is { } data)

@@ -89,7 +89,7 @@ internal sealed class DevCommand(CommandBuilder cli)
         var path = Path.Join(data, "cluster.secret");
         if (!File.Exists(path))
         {
-            using var file = DirectoryLock.CreatePrivate(path, FileShare.None);
+            using var file = MetadataFiles.CreatePrivate(path, FileShare.None);
             file.Write(Encoding.ASCII.GetBytes(Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32))));
         }
 

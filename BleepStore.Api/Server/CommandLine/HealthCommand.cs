@@ -7,9 +7,9 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>Queries <c>/health</c>, for container images that have no other HTTP client.</summary>
 internal sealed class HealthCommand(CommandBuilder cli)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Option<string?> _url = OwnServer.CreateUrlOption();
+    private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
 
     public Command Create() => cli.CreateConfigured(
         "health",
@@ -19,14 +19,14 @@ internal sealed class HealthCommand(CommandBuilder cli)
 
     private async Task<int> CheckAsync(ServerOptions options, string? url, CancellationToken cancellationToken)
     {
-        var server = OwnServer.FindS3(options, url);
-        using var handler = OwnServer.CreateHandler(options);
-        using var http = new HttpClient(handler) { Timeout = Patience };
+        var server = ServerConnection.ResolveS3Url(options, url);
+        using var handler = ServerConnection.CreateHandler(options);
+        using var http = new HttpClient(handler) { Timeout = RequestTimeout };
         try
         {
-            using var answer = await http.GetAsync(new Uri(server, "/health"), cancellationToken);
-            await cli.Output.WriteLineAsync(await answer.Content.ReadAsStringAsync(cancellationToken));
-            return answer.IsSuccessStatusCode ? ExitCodes.Success : ExitCodes.Failure;
+            using var response = await http.GetAsync(new Uri(server, "/health"), cancellationToken);
+            await cli.Output.WriteLineAsync(await response.Content.ReadAsStringAsync(cancellationToken));
+            return response.IsSuccessStatusCode ? ExitCodes.Success : ExitCodes.Failure;
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellationToken.IsCancellationRequested)
         {

@@ -3,7 +3,7 @@ using System.Globalization;
 using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Moving;
+using BleepStore.Api.Maintenance.Migration;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 
@@ -20,7 +20,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
     private readonly Option<string?> _to = new("--to") { Description = "Target bucket (default: the source bucket's name)", HelpName = "BUCKET" };
     private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Source server URL (default: from the AWS CLI configuration)", HelpName = "URL" };
     private readonly Option<string?> _region = new("--region") { Description = "Source region", HelpName = "REGION" };
-    private readonly Option<string?> _url = OwnServer.CreateUrlOption();
+    private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report how much would be copied without writing anything" };
 
     public Command Create() => cli.CreateConfigured(
@@ -39,13 +39,13 @@ internal sealed class ImportCommand(CommandBuilder cli)
         }
 
         using var signals = new StopSignals(cancellationToken);
-        var server = OwnServer.FindS3(options.Server, parsed.GetValue(_url));
-        using var there = Connect(parsed);
-        using var handler = OwnServer.CreateHandler(options.Server);
-        using var here = BucketCommands.Connect(options, server, handler);
+        var server = ServerConnection.ResolveS3Url(options.Server, parsed.GetValue(_url));
+        using var sourceClient = Connect(parsed);
+        using var handler = ServerConnection.CreateHandler(options.Server);
+        using var targetClient = BucketCommands.Connect(options, server, handler);
         var progress = new ImportProgress();
         var isDryRun = parsed.GetValue(_dryRun);
-        var run = new BucketImport(there, here, name[0], parsed.GetValue(_to) ?? name[0], progress) { IsDryRun = isDryRun }.RunAsync(name.Length > 1 ? name[1] : "", signals.Stop);
+        var run = new BucketImport(sourceClient, targetClient, name[0], parsed.GetValue(_to) ?? name[0], progress) { IsDryRun = isDryRun }.RunAsync(name.Length > 1 ? name[1] : "", signals.Stop);
         try
         {
             while (await Task.WhenAny(run, Task.Delay(ProgressInterval, signals.Stop)) != run && !signals.Stop.IsCancellationRequested)
@@ -65,17 +65,17 @@ internal sealed class ImportCommand(CommandBuilder cli)
             throw new StartException(ExitCodes.Failure, $"Failed to copy the bucket. {e.Message}", e);
         }
 
-        foreach (var fault in progress.Faults)
+        foreach (var fault in progress.Failures)
         {
             await cli.Errors.WriteLineAsync($"bleepstore: not copied: {fault}");
         }
 
         await cli.Output.WriteLineAsync($"import: {Describe(progress, isDryRun)}");
-        return progress.Faults.IsEmpty ? ExitCodes.Success : ExitCodes.Failure;
+        return progress.Failures.IsEmpty ? ExitCodes.Success : ExitCodes.Failure;
     }
 
     private static string Describe(ImportProgress progress, bool isDryRun)
-        => string.Create(CultureInfo.InvariantCulture, $"{progress.Copied} versions {(isDryRun ? "would be copied" : "copied")} ({CheckReport.Size(progress.Bytes)}), {progress.Present} already present, {progress.Faults.Count} failed");
+        => string.Create(CultureInfo.InvariantCulture, $"{progress.Copied} versions {(isDryRun ? "would be copied" : "copied")} ({CheckReport.FormatSize(progress.Bytes)}), {progress.Present} already present, {progress.Failures.Count} failed");
 
     private AmazonS3Client Connect(ParseResult parsed)
     {

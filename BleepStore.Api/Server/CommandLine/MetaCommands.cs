@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Moving;
+using BleepStore.Api.Maintenance.Migration;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Server.RootKeys;
@@ -44,7 +44,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
         }
 
         RequireExistingStore(options.Metadata);
-        await using var metadata = await MetadataPlace.OpenAsync(options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly: true, cancellationToken);
+        await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly: true, cancellationToken);
         await using var snapshot = await OpenSnapshotAsync(metadata, cancellationToken);
         await ImportState.RequireCompleteAsync(snapshot, cancellationToken);
         var rootKey = parsed.GetValue(_credentials) ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : null;
@@ -52,7 +52,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
         var unfinished = path + ".new";
         long count;
         // The file may contain secrets, so only its owner can read it. It gets its final name once it is complete.
-        await using (var file = DirectoryLock.CreatePrivate(unfinished, FileShare.None))
+        await using (var file = MetadataFiles.CreatePrivate(unfinished, FileShare.None))
         {
             await using (var buffered = new BufferedStream(file, 1 << 20))
             {
@@ -63,7 +63,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
         }
 
         File.Move(unfinished, path, overwrite: true);
-        await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"export: {count} entries from {options.Metadata.Place} written to {path}"));
+        await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"export: {count} entries from {options.Metadata.Location} written to {path}"));
         return ExitCodes.Success;
     }
 
@@ -87,9 +87,9 @@ internal sealed class MetaCommands(CommandBuilder cli)
             throw new StartException(ExitCodes.Usage, "Cannot export the memory engine, because its metadata exists only inside the server process.");
         }
 
-        if (options.IsOnDisk && !Path.Exists(options.Place))
+        if (options.IsOnDisk && !Path.Exists(options.Location))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"No store found: {options.Place} does not exist.");
+            throw new StartException(ExitCodes.StoreUnavailable, $"No store found: {options.Location} does not exist.");
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Moving;
+using BleepStore.Api.Maintenance.Migration;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Server.RootKeys;
@@ -78,7 +78,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         var isDryRun = parsed.GetValue(_dryRun);
         var environment = new HostEnvironmentValues { Variables = cli.Environment, CrashPoints = ProcessCrashPoints.FromEnvironment() };
         await using var metadata = await OpenMetadataAsync(options.Metadata, environment, isDryRun, cancellationToken);
-        await MarkedRestorePlace.RequireRestoredAsync(metadata, options.Metadata.Place, cancellationToken);
+        await MarkedRestoreTarget.RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
         await RequireNoServersAsync(metadata, environment.Time, cancellationToken);
         await using var storage = export.StoreId is null ? null : await TryOpenStorageAsync(options, export.StoreId, environment, cancellationToken);
 
@@ -122,14 +122,14 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
     // A dry run must not create the store, so it plans against an empty one in memory.
     private static async Task<IMetadataStore> OpenMetadataAsync(MetadataOptions options, HostEnvironmentValues environment, bool isDryRun, CancellationToken cancellationToken)
     {
-        if (isDryRun && options.IsOnDisk && !Path.Exists(options.Place))
+        if (isDryRun && options.IsOnDisk && !Path.Exists(options.Location))
         {
             return new MemoryMetadataStore();
         }
 
         try
         {
-            return await MetadataPlace.OpenAsync(options, environment, isReadOnly: isDryRun, cancellationToken);
+            return await MetadataStoreFactory.OpenAsync(options, environment, isReadOnly: isDryRun, cancellationToken);
         }
         catch (MetadataFormatException e) when (e.IsEmptyDatabase)
         {
@@ -155,11 +155,11 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
     private async Task<IObjectStorage?> TryOpenStorageAsync(BleepStoreOptions options, string storeId, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var reason = "The configured storage does not hold the exported store's data.";
-        if (options.Cluster is null && options.Storage.Backend != StorageBackend.Memory && (options.Storage.Directory is null || Path.Exists(options.Storage.Place)))
+        if (options.Cluster is null && options.Storage.Backend != StorageBackend.Memory && (options.Storage.Directory is null || Path.Exists(options.Storage.Location)))
         {
             try
             {
-                await using var place = await StoragePlace.TakeForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);
+                await using var place = await StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);
                 if (place.StoreId == storeId)
                 {
                     return place.Open();

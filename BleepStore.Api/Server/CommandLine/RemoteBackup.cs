@@ -32,7 +32,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
         }
 
         var settings = arguments.Settings;
-        var request = new BackupOrder
+        var request = new BackupRequest
         {
             Target = arguments.Target,
             Keep = settings.Keep,
@@ -63,7 +63,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     [
         .. result.Notes,
         .. result.ConflictKeys.Distinct().Order(StringComparer.Ordinal).Select(key => $"conflict: {LogText.Escape(key, MaxKeyLength)}: the store has different data, which is kept"),
-        $"{(result.DryRun ? "Would restore" : "Restored")} {result.Restored} versions ({CheckReport.Size(result.RestoredBytes)}); "
+        $"{(result.DryRun ? "Would restore" : "Restored")} {result.Restored} versions ({CheckReport.FormatSize(result.RestoredBytes)}); "
             + $"{result.Unchanged} unchanged, {result.Conflicts} conflicts."
             + (result.Conflicts > 0 && !overwrite ? " Use --overwrite to replace changed objects, or --to-bucket to restore into another bucket." : ""),
     ];
@@ -86,7 +86,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
                     throw new StartException(ExitCodes.Failure, $"The server restarted or started another {job}, so the result is unknown. See the server log.");
                 }
 
-                CheckJson.Follow(run, view.GetProperty(job), ref reported);
+                CheckJson.ApplyRemoteStatus(run, view.GetProperty(job), ref reported);
             }
         }
 

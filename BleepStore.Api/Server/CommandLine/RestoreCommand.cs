@@ -32,14 +32,14 @@ internal static class RestoreCommand
         var newKey = RequireRootKey(manifest, options, environment);
         var report = new CheckReport(output, errors, arguments.IsJson);
         report.ShowSnapshot(manifest.Name, target.Name);
-        await using var place = await RestorePlace.OpenAsync(
+        await using var place = await RestoreTarget.OpenAsync(
             options, new HostEnvironmentValues { Variables = environment }, manifest.StoreId, manifest.HighestBoot, signals.Stop);
         return await BackupCommand.RunAsync("restore", report, RestoreAsync, signals.Stop);
 
         async Task RestoreAsync(CheckRun run, CancellationToken token)
         {
             RequireFreeSpace(manifest, place);
-            await new RestoreWork(repository, place.Metadata, place.Storage, TimeProvider.System).RunAsync(manifest, run, token);
+            await new StoreRestore(repository, place.Metadata, place.Storage, TimeProvider.System).RunAsync(manifest, run, token);
             if (newKey is not null)
             {
                 RootKeyFile.Restore(options.RootKeyPath, newKey);
@@ -73,11 +73,11 @@ internal static class RestoreCommand
             + "Only backups made with --with-root-key include the key.");
     }
 
-    private static void RequireFreeSpace(SnapshotManifest manifest, RestorePlace place)
+    private static void RequireFreeSpace(SnapshotManifest manifest, RestoreTarget place)
     {
         if (place.Storage.FreeBytes < manifest.Bytes)
         {
-            throw new IOException($"The snapshot needs {CheckReport.Size(manifest.Bytes)}, but the disk has only {CheckReport.Size(place.Storage.FreeBytes ?? 0)} free.");
+            throw new IOException($"The snapshot needs {CheckReport.FormatSize(manifest.Bytes)}, but the disk has only {CheckReport.FormatSize(place.Storage.FreeBytes ?? 0)} free.");
         }
     }
 }

@@ -45,11 +45,11 @@ internal sealed class ServeOptions
     public IEnumerable<Option> All => [.. _common.All, .. _keys.Select(key => key.Option), _readOnly, _readyFile];
 
     /// <summary>Adds the data directory as a positional argument.</summary>
-    public void AddFolderTo(Command command) => _common.AddFolderTo(command);
+    public void AddFolderTo(Command command) => _common.AddDirectoryArgument(command);
 
     public ServeArguments Read(ParseResult parsed, IReadOnlyDictionary<string, string> environment)
     {
-        var flags = _common.FlagsOf(parsed);
+        var flags = _common.GetOverrides(parsed);
         foreach (var (option, path) in _keys)
         {
             if (parsed.GetValue(option) is { } value)
@@ -63,6 +63,6 @@ internal sealed class ServeOptions
             flags["server:read_only"] = new("true", _readOnly.Name);
         }
 
-        return new ServeArguments(_common.FileOf(parsed), parsed.GetValue(_readyFile), environment, flags);
+        return new ServeArguments(_common.GetConfigFile(parsed), parsed.GetValue(_readyFile), environment, flags);
     }
 }

@@ -28,12 +28,12 @@ internal sealed record AwsStorageOptions(
         };
         if (isUsed && options.Bucket is null)
         {
-            settings.Refuse("storage.aws.bucket", "is required when storage.backend is aws.");
+            settings.Reject("storage.aws.bucket", "is required when storage.backend is aws.");
         }
 
         if (options.AccessKeyId is null != options.SecretAccessKey is null)
         {
-            settings.Refuse("storage.aws.access_key_id", "must be set together with storage.aws.secret_access_key.");
+            settings.Reject("storage.aws.access_key_id", "must be set together with storage.aws.secret_access_key.");
         }
 
         return options;

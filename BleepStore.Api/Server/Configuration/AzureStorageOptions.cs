@@ -20,10 +20,10 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
         {
             Naming = StorageOptions.ReadNaming(settings, "storage.azure.naming"),
         };
-        settings.ReadLater("storage.azure.use_managed_identity", "false");
+        settings.RejectUnsupported("storage.azure.use_managed_identity", "false");
         if (isUsed && options.Container is null)
         {
-            settings.Refuse("storage.azure.container", "is required when storage.backend is azure.");
+            settings.Reject("storage.azure.container", "is required when storage.backend is azure.");
         }
 
         return options;

@@ -9,23 +9,23 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>Reads the <c>cluster</c> section.</summary>
 internal static class ClusterOptions
 {
-    private const int StandardPort = 9100;
+    private const int DefaultPort = 9100;
 
     private static readonly SettingType<string> Address = SettingTypes.TextWhere(text => TryParse(text, out _, out _), "an address and a port, such as 10.0.0.1:9100");
 
     /// <summary>Returns this node's cluster settings, or null if clustering is disabled.</summary>
-    public static ClusterSettings? Read(SettingReader settings, DataFolder folder)
+    public static ClusterSettings? Read(SettingReader settings, DataDirectory folder)
     {
         if (!settings.Read("cluster.enabled", false, SettingTypes.Flag))
         {
             // Ignore the other cluster keys so that standalone servers can share the file.
-            settings.Accept("cluster");
+            settings.IgnoreSection("cluster");
             return null;
         }
 
         foreach (var key in (string[])["snapshot_interval", "max_append_entries", "bind_port"])
         {
-            settings.AcceptKey("cluster." + key);
+            settings.IgnoreKey("cluster." + key);
         }
 
         var id = settings.Read("cluster.node_id", Environment.MachineName, SettingTypes.TextWhere(IsName, "letters, digits and hyphens"));
@@ -39,13 +39,13 @@ internal static class ClusterOptions
 
         if (self is null)
         {
-            settings.Refuse("cluster.peers", $"must include an entry for this node (cluster.node_id = {id}) unless cluster.advertise_addr is set.");
-            self = new ClusterPeer(id, "localhost", StandardPort);
+            settings.Reject("cluster.peers", $"must include an entry for this node (cluster.node_id = {id}) unless cluster.advertise_addr is set.");
+            self = new ClusterPeer(id, "localhost", DefaultPort);
         }
 
         if (peers.GroupBy(peer => peer.Id, StringComparer.Ordinal).Any(group => group.Count() > 1))
         {
-            settings.Refuse("cluster.peers", "must not contain duplicate node IDs.");
+            settings.Reject("cluster.peers", "must not contain duplicate node IDs.");
         }
 
         var zone = settings.Read("cluster.zone", "", SettingTypes.TextWhere(text => text.Length == 0 || IsName(text), "letters, digits and hyphens"));
@@ -59,7 +59,7 @@ internal static class ClusterOptions
             Directory = folder.ReadClusterPath(),
             Secret = settings.Read("cluster.secret", "", SettingTypes.TextWhere(text => text.Length >= 32, "at least 32 characters long (generate one with openssl rand -hex 32)"), isSecret: true) is { Length: > 0 } secret
                 ? secret
-                : Refuse(settings),
+                : ReportMissingSecret(settings),
             ReadsLocally = settings.Read("cluster.consistency", false, SettingTypes.OneOf(("linearizable", false), ("local", true))),
             SnapshotThreshold = settings.Read("cluster.snapshot_threshold", 100_000, SettingTypes.Number(100, int.MaxValue)),
             ElectionTimeoutMs = settings.Read("cluster.election_timeout_ms", 1000, SettingTypes.Number(100, 50_000)),
@@ -72,27 +72,27 @@ internal static class ClusterOptions
         var isUsed = settings.Read("cluster.discovery", false, SettingTypes.OneOf(("static", false), ("dns", true)));
         var found = new DnsDiscovery(
             settings.Read("cluster.dns.name", "", SettingTypes.OptionalText) ?? "",
-            settings.Read("cluster.dns.port", StandardPort, SettingTypes.Number(1, ushort.MaxValue - 2)),
+            settings.Read("cluster.dns.port", DefaultPort, SettingTypes.Number(1, ushort.MaxValue - 2)),
             settings.Read("cluster.dns.machines", 3, SettingTypes.Number(1, 7)),
             TimeSpan.FromSeconds(settings.Read("cluster.dns.refresh_interval_s", 5, SettingTypes.Number(1, 3600))));
         if (isUsed && found.Name.Length == 0)
         {
-            settings.Refuse("cluster.dns.name", "is required when cluster.discovery is dns, and must resolve to all nodes.");
+            settings.Reject("cluster.dns.name", "is required when cluster.discovery is dns, and must resolve to all nodes.");
         }
 
         return isUsed ? found : null;
     }
 
-    private static string Refuse(SettingReader settings)
+    private static string ReportMissingSecret(SettingReader settings)
     {
-        settings.Refuse("cluster.secret", "must be set to the same value on all nodes. Generate one with openssl rand -hex 32.", isSecret: true);
+        settings.Reject("cluster.secret", "must be set to the same value on all nodes. Generate one with openssl rand -hex 32.", isSecret: true);
         return "";
     }
 
     private static ClusterPeer ReadPeer(SettingReader settings, string entry)
     {
         var id = settings.Read(entry + ".id", "", SettingTypes.TextWhere(IsName, "letters, digits and hyphens"));
-        return TryParse(settings.Read(entry + ".addr", "", Address), out var host, out var port) ? new ClusterPeer(id, host, port) : new ClusterPeer(id, "localhost", StandardPort);
+        return TryParse(settings.Read(entry + ".addr", "", Address), out var host, out var port) ? new ClusterPeer(id, host, port) : new ClusterPeer(id, "localhost", DefaultPort);
     }
 
     // Any port in bind_addr is ignored; the node listens on its advertised port.
@@ -104,7 +104,7 @@ internal static class ClusterOptions
     public static bool TryParse(string text, out string host, out int port)
     {
         var colon = text.LastIndexOf(':');
-        (host, port) = (colon < 0 ? text : text[..colon], StandardPort);
+        (host, port) = (colon < 0 ? text : text[..colon], DefaultPort);
         return host.Length > 0 && (colon < 0 || (int.TryParse(text.AsSpan(colon + 1), CultureInfo.InvariantCulture, out port) && port is > 0 and < ushort.MaxValue - 2));
     }
 }

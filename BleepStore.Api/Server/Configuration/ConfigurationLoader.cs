@@ -50,7 +50,7 @@ internal static class ConfigurationLoader
 
     private static BleepStoreOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment)
     {
-        var folder = new DataFolder(settings, environment);
+        var folder = new DataDirectory(settings, environment);
         var cluster = ClusterOptions.Read(settings, folder);
         var options = new BleepStoreOptions
         {
@@ -76,9 +76,9 @@ internal static class ConfigurationLoader
         }
 
         options = options with { Deletion = DeletionOptions.Read(settings, options) };
-        settings.RefuseUnknown();
-        CrossChecks.Check(options, settings);
-        ImmutableArray<string> warnings = [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Notice is { } notice ? [notice] : Array.Empty<string>()];
+        settings.RejectUnknown();
+        ConfigurationValidator.Check(options, settings);
+        ImmutableArray<string> warnings = [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Warning is { } notice ? [notice] : Array.Empty<string>()];
         return settings.Errors.Count == 0
             ? options with { Effective = settings.Effective, Warnings = warnings }
             : throw new ConfigurationException([.. settings.Errors, .. warnings]);

@@ -13,14 +13,14 @@ internal static class ConfigurationText
     public static string Read(string path)
     {
         var content = ReadBytes(path);
-        var (encoding, mark) = Detect(content);
+        var (encoding, bomLength) = Detect(content);
         try
         {
-            return encoding.GetString(content[mark..]);
+            return encoding.GetString(content[bomLength..]);
         }
         catch (DecoderFallbackException e)
         {
-            throw new ConfigurationException(Explain(path, content, encoding, mark + e.Index));
+            throw new ConfigurationException(Explain(path, content, encoding, bomLength + e.Index));
         }
     }
 
@@ -29,10 +29,10 @@ internal static class ConfigurationText
     {
         using var file = File.OpenRead(path);
         using var content = new MemoryStream();
-        var piece = new byte[4096];
-        while (file.Read(piece) is > 0 and var length)
+        var buffer = new byte[4096];
+        while (file.Read(buffer) is > 0 and var length)
         {
-            content.Write(piece, 0, length);
+            content.Write(buffer, 0, length);
             if (content.Length > MaxBytes)
             {
                 throw new ConfigurationException($"{path}: the file is larger than 1 MiB, the maximum for a configuration file.");

@@ -76,7 +76,7 @@ internal sealed record UserOptions
         {
             if (value.Length == 0 && !settings.Errors.Any(error => error.StartsWith($"{entry}.{name}", StringComparison.Ordinal)))
             {
-                settings.Refuse($"{entry}.{name}", "must be set.");
+                settings.Reject($"{entry}.{name}", "must be set.");
             }
         }
 
@@ -109,7 +109,7 @@ internal sealed record UserOptions
             var reason = e is PolicyException policy ? policy.Explanation
                 : text.StartsWith("arn:", StringComparison.Ordinal) ? "To attach a managed policy, run bleepstore user policy attach."
                 : e.Message;
-            settings.Refuse(key, $"must be a JSON policy or the path to a policy file. {reason}");
+            settings.Reject(key, $"must be a JSON policy or the path to a policy file. {reason}");
             return "";
         }
     }

@@ -14,7 +14,7 @@ internal static class Durations
         ("d", TimeSpan.FromDays(1)),
     ];
 
-    private static readonly TimeSpan Longest = TimeSpan.FromDays(36_500);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(36_500);
 
     /// <summary>Parses values such as <c>500ms</c>, <c>10s</c> and <c>7d</c>. Only zero may omit the unit.</summary>
     public static bool TryParse(string text, out TimeSpan value)
@@ -30,7 +30,7 @@ internal static class Durations
         {
             if (number.EndsWith(unit, StringComparison.Ordinal)
                 && long.TryParse(number[..^unit.Length].TrimEnd(), NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-                && count <= Longest / length)
+                && count <= MaxDuration / length)
             {
                 value = count * length;
                 return true;

@@ -44,7 +44,7 @@ internal sealed record EncryptionOptions
         {
             if (value.Length == 0 && !settings.Errors.Any(error => error.StartsWith($"{entry}.{name}", StringComparison.Ordinal)))
             {
-                settings.Refuse($"{entry}.{name}", "must be set.");
+                settings.Reject($"{entry}.{name}", "must be set.");
             }
         }
 

@@ -51,7 +51,7 @@ internal static class EnvironmentSettings
     }
 
     /// <summary>The process's environment as a dictionary.</summary>
-    public static IReadOnlyDictionary<string, string> OfProcess()
+    public static IReadOnlyDictionary<string, string> GetProcessVariables()
     {
         var variables = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (System.Collections.DictionaryEntry variable in Environment.GetEnvironmentVariables())

@@ -23,11 +23,11 @@ internal static class EtcdSettings
             settings.Read(section + ".ca_file", null, SettingTypes.OptionalText),
             settings.Read(section + ".cert_file", null, SettingTypes.OptionalText),
             settings.Read(section + ".key_file", null, SettingTypes.OptionalText));
-        return endpoints.IsEmpty ? null : Make(settings, section, endpoints, prefix, name is null ? null : new EtcdUser(name, password ?? ""), files);
+        return endpoints.IsEmpty ? null : Create(settings, section, endpoints, prefix, name is null ? null : new EtcdUser(name, password ?? ""), files);
     }
 
     // Separate methods avoid loading the TLS assemblies when etcd is not configured.
-    private static EtcdOptions Make(SettingReader settings, string section, ImmutableArray<Uri> endpoints, string prefix, EtcdUser? user, TlsFiles files)
+    private static EtcdOptions Create(SettingReader settings, string section, ImmutableArray<Uri> endpoints, string prefix, EtcdUser? user, TlsFiles files)
         => new(endpoints, prefix, files is { Authority: null, Certificate: null } ? null : Load(settings, section, files), user);
 
     private static SslClientAuthenticationOptions Load(SettingReader settings, string section, TlsFiles files)
@@ -53,7 +53,7 @@ internal static class EtcdSettings
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            settings.Refuse(key, $"must be a PEM file{(key.EndsWith(".cert_file", StringComparison.Ordinal) ? ", with the private key in the same file or in key_file" : "")} ({e.Message}).");
+            settings.Reject(key, $"must be a PEM file{(key.EndsWith(".cert_file", StringComparison.Ordinal) ? ", with the private key in the same file or in key_file" : "")} ({e.Message}).");
         }
     }
 

@@ -23,10 +23,10 @@ internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? 
             Naming = StorageOptions.ReadNaming(settings, "storage.gcp.naming"),
         };
         // Ignored: a project is needed only to create buckets.
-        settings.AcceptKey("storage.gcp.project");
+        settings.IgnoreKey("storage.gcp.project");
         if (isUsed && options.Bucket is null)
         {
-            settings.Refuse("storage.gcp.bucket", "is required when storage.backend is gcp.");
+            settings.Reject("storage.gcp.bucket", "is required when storage.backend is gcp.");
         }
 
         return options;

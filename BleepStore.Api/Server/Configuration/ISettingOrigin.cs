@@ -7,5 +7,5 @@ internal interface ISettingOrigin
     string OriginOf(string path);
 
     /// <summary>Paths that appear without a value. They are still checked for misspellings.</summary>
-    IEnumerable<string> Bare => [];
+    IEnumerable<string> EmptyKeys => [];
 }

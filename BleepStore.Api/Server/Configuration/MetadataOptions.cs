@@ -33,7 +33,7 @@ internal sealed record MetadataOptions
 
     public CosmosDbOptions Cosmos { get; init; } = new(ConnectionString: null, Database: "", Container: "");
 
-    public EtcdMetadataOptions Etcd { get; init; } = new(Place: null, Cluster: null);
+    public EtcdMetadataOptions Etcd { get; init; } = new(External: null, Cluster: null);
 
     /// <summary>Whether the engine stores metadata on a local disk.</summary>
     public bool IsOnDisk => Engine is MetadataEngine.Sqlite or MetadataEngine.Local;
@@ -47,7 +47,7 @@ internal sealed record MetadataOptions
     };
 
     /// <summary>The metadata location for display. Contains no secrets.</summary>
-    public string Place => Engine switch
+    public string Location => Engine switch
     {
         MetadataEngine.Sqlite => Path.GetFullPath(SqlitePath),
         MetadataEngine.Local => Path.GetFullPath(LocalRoot),
@@ -55,11 +55,11 @@ internal sealed record MetadataOptions
         MetadataEngine.DynamoDb => $"DynamoDB (table {DynamoDb.Table})",
         MetadataEngine.Firestore => $"Firestore (collection {Firestore.Collection})",
         MetadataEngine.Cosmos => $"Cosmos DB (container {Cosmos.Container})",
-        MetadataEngine.Etcd => Etcd.Cluster is null ? $"etcd ({Etcd.Place!.Prefix})" : "the cluster",
+        MetadataEngine.Etcd => Etcd.Cluster is null ? $"etcd ({Etcd.External!.Prefix})" : "the cluster",
         _ => "memory",
     };
 
-    public static MetadataOptions Read(SettingReader settings, DataFolder folder, IReadOnlyDictionary<string, string> environment, ClusterSettings? cluster)
+    public static MetadataOptions Read(SettingReader settings, DataDirectory folder, IReadOnlyDictionary<string, string> environment, ClusterSettings? cluster)
     {
         var engine = settings.Read(
             "metadata.engine",
@@ -75,14 +75,14 @@ internal sealed record MetadataOptions
                 ("etcd", MetadataEngine.Etcd)));
         if (cluster is not null && engine != MetadataEngine.Etcd)
         {
-            settings.Refuse("metadata.engine", "must be omitted in a cluster, which manages its own metadata.");
+            settings.Reject("metadata.engine", "must be omitted in a cluster, which manages its own metadata.");
         }
 
         // Ignored, for compatibility with other implementations' configuration files.
-        settings.Accept("metadata.raft");
+        settings.IgnoreSection("metadata.raft");
 
         // Ignored: the journal is always compacted at startup.
-        settings.AcceptKey("metadata.local.compact_on_startup");
+        settings.IgnoreKey("metadata.local.compact_on_startup");
         return new MetadataOptions
         {
             Engine = engine,

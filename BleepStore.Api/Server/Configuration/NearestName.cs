@@ -6,17 +6,17 @@ internal static class NearestName
     private const int MaxEdits = 3;
 
     /// <summary>Returns "; did you mean X?", or "." if there is no close match.</summary>
-    public static string Suggestion(string written, IEnumerable<string> names)
-        => Find(written, names) is { } nearest ? $"; did you mean {nearest.Replace(".*", "[]", StringComparison.Ordinal)}?" : ".";
+    public static string Suggestion(string input, IEnumerable<string> names)
+        => Find(input, names) is { } nearest ? $"; did you mean {nearest.Replace(".*", "[]", StringComparison.Ordinal)}?" : ".";
 
     /// <summary>Returns the closest name, or null if there is no close match.</summary>
-    public static string? Find(string written, IEnumerable<string> names)
+    public static string? Find(string input, IEnumerable<string> names)
     {
         string? nearest = null;
-        var best = Math.Min(MaxEdits, written.Length / 3) + 1;
+        var best = Math.Min(MaxEdits, input.Length / 3) + 1;
         foreach (var name in names)
         {
-            var edits = SameLastPart(written, name) ? 1 : Edits(written, name);
+            var edits = SameLastPart(input, name) ? 1 : EditDistance(input, name);
             if (edits < best)
             {
                 best = edits;
@@ -28,10 +28,10 @@ internal static class NearestName
     }
 
     // A valid key in the wrong section counts as one edit. "enabled" is too common to be a useful match.
-    private static bool SameLastPart(string written, string name)
-        => name.Split('.')[^1] is { Length: > 4 } last and not "enabled" && written.Split('.')[^1] == last;
+    private static bool SameLastPart(string input, string name)
+        => name.Split('.')[^1] is { Length: > 4 } last and not "enabled" && input.Split('.')[^1] == last;
 
-    private static int Edits(string from, string to)
+    private static int EditDistance(string from, string to)
     {
         var previous = Enumerable.Range(0, to.Length + 1).ToArray();
         for (var i = 1; i <= from.Length; i++)

@@ -38,7 +38,7 @@ internal static class NetworkAddress
     }
 
     /// <summary>Normalizes an address for comparison by unmapping IPv4 and removing the IPv6 scope ID.</summary>
-    public static IPAddress Plain(IPAddress address)
+    public static IPAddress Normalize(IPAddress address)
         => address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
             : address.AddressFamily == AddressFamily.InterNetworkV6 && address.ScopeId != 0 ? new IPAddress(address.GetAddressBytes())
             : address;

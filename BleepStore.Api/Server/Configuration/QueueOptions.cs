@@ -8,10 +8,10 @@ namespace BleepStore.Api.Server.Configuration;
 internal static class QueueOptions
 {
     /// <summary>The name of the target that receives all events.</summary>
-    private const string All = "queue";
+    private const string GlobalTargetName = "queue";
 
     /// <summary>Consumer-only keys, which are ignored so that consumers can share the server's configuration file.</summary>
-    private static readonly string[] OfConsumers =
+    private static readonly string[] ConsumerKeys =
         ["consumer_group", "consumer_name", "block_timeout_ms", "batch_size", "prefetch_count", "partitions", "replication_factor", "auto_commit"];
 
     public static DeliverySettings Read(SettingReader settings, IReadOnlyDictionary<string, string> environment)
@@ -21,7 +21,7 @@ internal static class QueueOptions
         var (consistency, usesCloudEvents) = (WriteMode.WriteThrough, false);
         if (isEnabled)
         {
-            targets.Add((All, ReadBackend(settings, environment)));
+            targets.Add((GlobalTargetName, ReadBackend(settings, environment)));
             consistency = settings.Read(
                 "queue.consistency",
                 WriteMode.WriteThrough,
@@ -32,16 +32,16 @@ internal static class QueueOptions
         if (targets.Count == 0)
         {
             // Ignore the other queue keys when no target is configured.
-            settings.Accept("queue");
+            settings.IgnoreSection("queue");
             return DeliverySettings.None;
         }
 
-        foreach (var twice in targets.GroupBy(target => target.Name, StringComparer.Ordinal).Where(group => group.Key.Length > 0 && group.Count() > 1))
+        foreach (var duplicate in targets.GroupBy(target => target.Name, StringComparer.Ordinal).Where(group => group.Key.Length > 0 && group.Count() > 1))
         {
-            settings.Refuse("queue.targets", twice.Key == All ? $"must not use the name {All}, which is reserved for queue.backend." : $"has more than one entry named {twice.Key}.");
+            settings.Reject("queue.targets", duplicate.Key == GlobalTargetName ? $"must not use the name {GlobalTargetName}, which is reserved for queue.backend." : $"has more than one entry named {duplicate.Key}.");
         }
 
-        return new DeliverySettings([.. targets], isEnabled ? All : null, ReadDispatch(settings)) { Consistency = consistency, UsesCloudEvents = usesCloudEvents };
+        return new DeliverySettings([.. targets], isEnabled ? GlobalTargetName : null, ReadDispatch(settings)) { Consistency = consistency, UsesCloudEvents = usesCloudEvents };
     }
 
     private static DispatchSettings ReadDispatch(SettingReader settings) => new()
@@ -60,12 +60,12 @@ internal static class QueueOptions
         var kind = ReadKind(settings, "queue.backend", "redis");
         foreach (var other in EventSinks.All.Where(other => other != kind))
         {
-            settings.Accept("queue." + other.Name);
+            settings.IgnoreSection("queue." + other.Name);
         }
 
-        foreach (var key in OfConsumers)
+        foreach (var key in ConsumerKeys)
         {
-            settings.AcceptKey($"queue.{kind?.Name}.{key}");
+            settings.IgnoreKey($"queue.{kind?.Name}.{key}");
         }
 
         return ReadSink(settings, environment, kind, "queue." + kind?.Name);
@@ -76,7 +76,7 @@ internal static class QueueOptions
         var name = settings.Read(entry + ".name", "", SettingTypes.TextWhere(IsName, "up to 80 letters, digits, hyphens, underscores and dots"));
         if (name.Length == 0 && settings.OriginOf(entry + ".name") is null)
         {
-            settings.Refuse(entry + ".name", "must be set. Bucket notifications refer to the target by name, as in arn:aws:sqs:us-east-1:000000000000:NAME.");
+            settings.Reject(entry + ".name", "must be set. Bucket notifications refer to the target by name, as in arn:aws:sqs:us-east-1:000000000000:NAME.");
         }
 
         return (name, ReadSink(settings, environment, ReadKind(settings, entry + ".type", ""), entry));
@@ -87,13 +87,13 @@ internal static class QueueOptions
         var name = settings.Read(key, fallback, SettingTypes.TextWhere(text => EventSinks.Find(text) is not null, string.Join(" or ", EventSinks.All.Select(kind => kind.Name))));
         if (name.Length == 0 && settings.OriginOf(key) is null)
         {
-            settings.Refuse(key, $"must be set to {string.Join(" or ", EventSinks.All.Select(kind => kind.Name))}.");
+            settings.Reject(key, $"must be set to {string.Join(" or ", EventSinks.All.Select(kind => kind.Name))}.");
         }
 
         var kind = EventSinks.Find(name);
-        if (kind?.Missing is { } why)
+        if (kind?.Missing is { } reason)
         {
-            settings.Refuse(key, $"is not available. {why}");
+            settings.Reject(key, $"is not available. {reason}");
         }
 
         return kind;
@@ -114,7 +114,7 @@ internal static class QueueOptions
             }
             else if (setting.IsRequired && settings.OriginOf(key) is null)
             {
-                settings.Refuse(key, $"must be set to {setting.Allowed}.");
+                settings.Reject(key, $"must be set to {setting.Allowed}.");
             }
         }
 

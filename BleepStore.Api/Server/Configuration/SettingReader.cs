@@ -13,7 +13,7 @@ internal sealed record EffectiveSetting(string Key, string Value, string? Origin
 internal sealed class SettingReader(IConfigurationRoot configuration)
 {
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
-    private readonly List<string> _inert = [];
+    private readonly List<string> _ignoredSections = [];
     private readonly List<string> _errors = [];
     private readonly List<EffectiveSetting> _effective = [];
 
@@ -77,15 +77,15 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     }
 
     /// <summary>Rejects the key of an unsupported feature unless its value disables that feature.</summary>
-    public void ReadLater(string key, params string[] harmless)
+    public void RejectUnsupported(string key, params string[] allowedValues)
     {
         _known.Add(key);
         foreach (var leaf in Leaves().Where(leaf => leaf == key || leaf.StartsWith(key + ".", StringComparison.Ordinal)))
         {
             _known.Add(Pattern(leaf));
-            if (!harmless.Contains(configuration[PathOf(leaf)], StringComparer.OrdinalIgnoreCase))
+            if (!allowedValues.Contains(configuration[PathOf(leaf)], StringComparer.OrdinalIgnoreCase))
             {
-                AddError($"{Describe(leaf, isSecret: false)}: not available in this release; leave it out{Or(harmless)}.");
+                AddError($"{Describe(leaf, isSecret: false)}: not available in this release; leave it out{Or(allowedValues)}.");
             }
         }
 
@@ -93,28 +93,28 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     }
 
     /// <summary>Accepts and ignores a key.</summary>
-    public void AcceptKey(string key) => _known.Add(key);
+    public void IgnoreKey(string key) => _known.Add(key);
 
     /// <summary>Accepts and ignores all keys in a section.</summary>
-    public void Accept(string section) => _inert.Add(section + ".");
+    public void IgnoreSection(string section) => _ignoredSections.Add(section + ".");
 
     /// <summary>Records a validation error for a key.</summary>
-    /// <param name="mustBe">The explanation, printed after the key, value and source.</param>
+    /// <param name="reason">The explanation, printed after the key, value and source.</param>
     /// <param name="isSecret">True when the value must not be shown.</param>
-    public void Refuse(string key, string mustBe, bool isSecret = false) => AddError($"{Describe(key, isSecret)}: {mustBe}");
+    public void Reject(string key, string reason, bool isSecret = false) => AddError($"{Describe(key, isSecret)}: {reason}");
 
     /// <summary>Records an error for every key that is set but was never read.</summary>
-    public void RefuseUnknown()
+    public void RejectUnknown()
     {
         foreach (var leaf in Leaves())
         {
-            if (_known.Contains(Pattern(leaf)) || _inert.Exists(section => leaf.StartsWith(section, StringComparison.Ordinal)))
+            if (_known.Contains(Pattern(leaf)) || _ignoredSections.Exists(section => leaf.StartsWith(section, StringComparison.Ordinal)))
             {
                 continue;
             }
 
             var pattern = Pattern(leaf);
-            if (FindValueAbove(leaf) is { } value)
+            if (FindScalarAncestor(leaf) is { } value)
             {
                 // Omit the rest of the path: it may be an unquoted secret that was parsed as a collection.
                 AddError($"{value} ({OriginOf(leaf)}) takes one value; quote strings that begin with a bracket.");
@@ -128,16 +128,16 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                 : $"{leaf} ({OriginOf(leaf)}) is not a known key{Suggestion(pattern)}");
         }
 
-        foreach (var (bare, origin) in configuration.Providers.OfType<ISettingOrigin>().SelectMany(provider => provider.Bare.Select(path => (
+        foreach (var (bare, origin) in configuration.Providers.OfType<ISettingOrigin>().SelectMany(provider => provider.EmptyKeys.Select(path => (
             Key: path.Replace(':', '.').ToLowerInvariant(), Origin: provider.OriginOf(path)))))
         {
             var pattern = Pattern(bare);
-            if (FindValueAbove(bare) is { } value)
+            if (FindScalarAncestor(bare) is { } value)
             {
                 AddError($"{value} ({origin}) takes one value; quote strings that begin with a bracket.");
             }
             else if (!_known.Contains(pattern) && !_known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal))
-                && !_inert.Exists(section => (bare + ".").StartsWith(section, StringComparison.Ordinal)))
+                && !_ignoredSections.Exists(section => (bare + ".").StartsWith(section, StringComparison.Ordinal)))
             {
                 AddError($"{bare} ({origin}) is not a known key{NearestName.Suggestion(pattern, _known.Select(ListOf))}");
             }
@@ -145,7 +145,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     }
 
     // Finds an ancestor key that expects a scalar value.
-    private string? FindValueAbove(string leaf)
+    private string? FindScalarAncestor(string leaf)
     {
         var parts = leaf.Split('.');
         return Enumerable.Range(2, Math.Max(0, parts.Length - 2))

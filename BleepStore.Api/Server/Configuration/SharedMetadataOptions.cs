@@ -14,7 +14,7 @@ internal sealed record PostgresOptions(string? ConnectionString, string Schema)
             settings.Read("metadata.postgres.schema", "bleepstore", SettingTypes.TextWhere(text => text.Length is > 0 and < 64, "the name of a schema")));
         if (isUsed && string.IsNullOrEmpty(options.ConnectionString))
         {
-            settings.Refuse("metadata.postgres.connection_string", "is required when metadata.engine is postgres. Example: postgres://user:password@host/database.", isSecret: true);
+            settings.Reject("metadata.postgres.connection_string", "is required when metadata.engine is postgres. Example: postgres://user:password@host/database.", isSecret: true);
         }
 
         return options;
@@ -51,7 +51,7 @@ internal sealed record FirestoreMetadataOptions(string? Project, string Database
             settings.Read("metadata.firestore.credentials_file", null, SettingTypes.OptionalText));
         if (isUsed && string.IsNullOrEmpty(options.Project))
         {
-            settings.Refuse("metadata.firestore.project", "is required when metadata.engine is firestore.");
+            settings.Reject("metadata.firestore.project", "is required when metadata.engine is firestore.");
         }
 
         return options;
@@ -73,7 +73,7 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
             settings.Read("metadata.cosmos.container", "metadata", SettingTypes.Text));
         if (isUsed && string.IsNullOrEmpty(options.ConnectionString))
         {
-            settings.Refuse("metadata.cosmos.connection_string", "is required when metadata.engine is cosmos, unless metadata.cosmos.endpoint and COSMOS_KEY are set.", isSecret: true);
+            settings.Reject("metadata.cosmos.connection_string", "is required when metadata.engine is cosmos, unless metadata.cosmos.endpoint and COSMOS_KEY are set.", isSecret: true);
         }
 
         return options;
@@ -81,18 +81,18 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
 }
 
 /// <summary>Section <c>metadata.etcd</c>.</summary>
-/// <param name="Place">The external etcd connection, if configured.</param>
+/// <param name="External">The external etcd connection, if configured.</param>
 /// <param name="Cluster">The BleepStore cluster that manages the metadata instead, if enabled.</param>
-internal sealed record EtcdMetadataOptions(EtcdOptions? Place, ClusterSettings? Cluster)
+internal sealed record EtcdMetadataOptions(EtcdOptions? External, ClusterSettings? Cluster)
 {
     public static EtcdMetadataOptions Read(SettingReader settings, bool isUsed, ClusterSettings? cluster)
     {
-        var place = EtcdSettings.Read(settings, "metadata.etcd", "bleepstore/");
-        if (isUsed && cluster is null && place is null)
+        var external = EtcdSettings.Read(settings, "metadata.etcd", "bleepstore/");
+        if (isUsed && cluster is null && external is null)
         {
-            settings.Refuse("metadata.etcd.endpoints", "is required when metadata.engine is etcd. Example: http://10.0.0.1:2379.");
+            settings.Reject("metadata.etcd.endpoints", "is required when metadata.engine is etcd. Example: http://10.0.0.1:2379.");
         }
 
-        return new EtcdMetadataOptions(place, cluster);
+        return new EtcdMetadataOptions(external, cluster);
     }
 }

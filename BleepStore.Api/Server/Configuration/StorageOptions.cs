@@ -60,7 +60,7 @@ internal sealed record StorageOptions
     };
 
     /// <summary>The storage location for display.</summary>
-    public string Place => Backend switch
+    public string Location => Backend switch
     {
         StorageBackend.Local => Path.TrimEndingDirectorySeparator(Path.GetFullPath(LocalRoot)),
         StorageBackend.Memory => "memory",
@@ -70,11 +70,11 @@ internal sealed record StorageOptions
         _ => Aws.ToString(),
     };
 
-    public static StorageOptions Read(SettingReader settings, DataFolder folder)
+    public static StorageOptions Read(SettingReader settings, DataDirectory folder)
     {
-        settings.ReadLater("storage.memory.persistence", "none");
-        settings.AcceptKey("storage.memory.snapshot_path");
-        settings.AcceptKey("storage.memory.snapshot_interval_seconds");
+        settings.RejectUnsupported("storage.memory.persistence", "none");
+        settings.IgnoreKey("storage.memory.snapshot_path");
+        settings.IgnoreKey("storage.memory.snapshot_interval_seconds");
         var memoryMaxSize = settings.Read("storage.memory.max_size_bytes", null, SettingTypes.OptionalSize);
         var backend = settings.Read(
             "storage.backend",
@@ -112,7 +112,7 @@ internal sealed record StorageOptions
     };
 
     /// <summary>The effective inline threshold. Zero with key naming, so that every object is visible at the provider.</summary>
-    public long UsedInlineThreshold => Naming == ObjectNaming.Key ? 0 : InlineThreshold;
+    public long EffectiveInlineThreshold => Naming == ObjectNaming.Key ? 0 : InlineThreshold;
 
     public static ObjectNaming ReadNaming(SettingReader settings, string key)
         => settings.Read(key, ObjectNaming.Id, SettingTypes.OneOf(("id", ObjectNaming.Id), ("key", ObjectNaming.Key)));

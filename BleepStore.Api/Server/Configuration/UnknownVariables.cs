@@ -6,16 +6,16 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>Detects <c>BLEEPSTORE_</c> environment variables that have no effect, usually because of a missing underscore.</summary>
 internal static partial class UnknownVariables
 {
-    private const string Family = "BLEEPSTORE_";
+    private const string Prefix = "BLEEPSTORE_";
 
     // Variables that are not configuration keys, including the test and benchmark variables in CONTRIBUTING.md.
     private static readonly string[] Known =
     [
-        RootKeyFile.EnvironmentVariable, DataFolder.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS", "BLEEPSTORE_SEED", "BLEEPSTORE_FUZZ_SEED", "BLEEPSTORE_MODEL_SEED",
+        RootKeyFile.EnvironmentVariable, DataDirectory.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS", "BLEEPSTORE_SEED", "BLEEPSTORE_FUZZ_SEED", "BLEEPSTORE_MODEL_SEED",
         "BLEEPSTORE_FUZZ_REQUESTS", "BLEEPSTORE_MODEL_RUNS", "BLEEPSTORE_CRASH_DISKS", "BLEEPSTORE_SCREENSHOTS",
     ];
 
-    private static readonly string[] KnownFamilies = ["BLEEPSTORE_TEST_", "BLEEPSTORE_FIGURES_"];
+    private static readonly string[] KnownPrefixes = ["BLEEPSTORE_TEST_", "BLEEPSTORE_FIGURES_"];
 
     /// <summary>Returns one warning per variable. Values are never included.</summary>
     /// <param name="environment">Environment variables by name.</param>
@@ -31,49 +31,49 @@ internal static partial class UnknownVariables
                     yield return $"{name} contains a placeholder, which is used literally. Placeholders are expanded only in the configuration file.";
                 }
             }
-            else if (name.StartsWith(Family, StringComparison.OrdinalIgnoreCase) && !IsKnown(name) && !IsOfService(name, value))
+            else if (name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase) && !IsKnown(name) && !IsServiceDiscoveryVariable(name, value))
             {
-                yield return RightName(name, keys) is { } right
-                    ? $"the variable {name} has no effect; did you mean {right}?"
+                yield return SuggestName(name, keys) is { } suggestion
+                    ? $"the variable {name} has no effect; did you mean {suggestion}?"
                     : $"the variable {name} has no effect; use two underscores before each part of a key, such as BLEEPSTORE__SERVER__PORT.";
             }
         }
     }
 
     private static bool IsKnown(string name)
-        => Known.Contains(name, StringComparer.Ordinal) || KnownFamilies.Any(family => name.StartsWith(family, StringComparison.Ordinal));
+        => Known.Contains(name, StringComparer.Ordinal) || KnownPrefixes.Any(family => name.StartsWith(family, StringComparison.Ordinal));
 
     // Kubernetes, Docker links and Aspire inject such variables for a service named bleepstore.
-    private static bool IsOfService(string name, string value) => ServiceVariable().IsMatch(name) || value.Contains("://", StringComparison.Ordinal);
+    private static bool IsServiceDiscoveryVariable(string name, string value) => ServiceVariable().IsMatch(name) || value.Contains("://", StringComparison.Ordinal);
 
-    private static string? RightName(string name, IReadOnlyCollection<string> keys)
+    private static string? SuggestName(string name, IReadOnlyCollection<string> keys)
     {
-        var written = Flat(name[Family.Length..]);
-        if (Array.Find(Known, known => Flat(known[Family.Length..]) == written) is { } single)
+        var input = Normalize(name[Prefix.Length..]);
+        if (Array.Find(Known, known => Normalize(known[Prefix.Length..]) == input) is { } single)
         {
             return single;
         }
 
-        var parts = name[Family.Length..].Split('_', StringSplitOptions.RemoveEmptyEntries);
+        var parts = name[Prefix.Length..].Split('_', StringSplitOptions.RemoveEmptyEntries);
         if (Array.FindIndex(parts, part => part.All(char.IsAsciiDigit)) is > 0 and var number)
         {
             // Entry keys are unknown until an entry is read, so keep the part after the index as written.
-            var list = Flat(string.Concat(parts[..number]));
-            return keys.FirstOrDefault(key => key.EndsWith(".*", StringComparison.Ordinal) && Flat(key) == list + "*") is { } found
+            var list = Normalize(string.Concat(parts[..number]));
+            return keys.FirstOrDefault(key => key.EndsWith(".*", StringComparison.Ordinal) && Normalize(key) == list + "*") is { } found
                 ? string.Join("__", new[] { Variable(found[..^2]), parts[number], string.Join('_', parts[(number + 1)..]).ToUpperInvariant() }.Where(part => part.Length > 0))
                 : null;
         }
 
         var names = keys.Where(key => !key.Contains('*', StringComparison.Ordinal)).OrderBy(key => key.Length).ToArray();
-        var right = Array.Find(names, key => Flat(key) == written)
-            ?? Array.Find(names, key => Flat(key.Split('.')[^1]) == written)
-            ?? (NearestName.Find(written, names.Select(Flat)) is { } near ? Array.Find(names, key => Flat(key) == near) : null);
-        return right is null ? null : Variable(right);
+        var suggestion = Array.Find(names, key => Normalize(key) == input)
+            ?? Array.Find(names, key => Normalize(key.Split('.')[^1]) == input)
+            ?? (NearestName.Find(input, names.Select(Normalize)) is { } near ? Array.Find(names, key => Normalize(key) == near) : null);
+        return suggestion is null ? null : Variable(suggestion);
     }
 
     private static string Variable(string key) => EnvironmentSettings.Prefix + key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant();
 
-    private static string Flat(string name)
+    private static string Normalize(string name)
         => name.Replace("_", "", StringComparison.Ordinal).Replace(".", "", StringComparison.Ordinal).ToLowerInvariant();
 
     [GeneratedRegex(

@@ -7,16 +7,16 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>A YAML configuration source that tracks line numbers and expands environment variables in all values except policies.</summary>
 internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string> environment) : IConfigurationSource
 {
-    public IConfigurationProvider Build(IConfigurationBuilder builder) => new Provider(path, new Placeholders(environment));
+    public IConfigurationProvider Build(IConfigurationBuilder builder) => new Provider(path, new VariableExpander(environment));
 
-    private sealed class Provider(string path, Placeholders placeholders) : ConfigurationProvider, ISettingOrigin
+    private sealed class Provider(string path, VariableExpander placeholders) : ConfigurationProvider, ISettingOrigin
     {
         private readonly Dictionary<string, long> _lines = new(StringComparer.OrdinalIgnoreCase);
         private readonly string _name = Path.GetFileName(path);
-        private readonly List<string> _faults = [];
-        private YamlLines _text = new("");
+        private readonly List<string> _errors = [];
+        private YamlDiagnostics _text = new("");
 
-        public IEnumerable<string> Bare => _lines.Keys.Where(path => !Data.ContainsKey(path));
+        public IEnumerable<string> EmptyKeys => _lines.Keys.Where(path => !Data.ContainsKey(path));
 
         public string OriginOf(string path) => string.Create(CultureInfo.InvariantCulture, $"{_name}:{_lines.GetValueOrDefault(path)}");
 
@@ -24,7 +24,7 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         {
             try
             {
-                _text = new YamlLines(ConfigurationText.Read(path));
+                _text = new YamlDiagnostics(ConfigurationText.Read(path));
                 var stream = new YamlStream();
                 stream.Load(new StringReader(_text.ForParser));
                 if (stream.Documents.Count > 0)
@@ -35,7 +35,7 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException)
             {
                 // On truncated input, the parser throws undocumented exception types.
-                var (line, reason) = e is YamlException fault ? _text.Explain(fault) : _text.ExplainBracket();
+                var (line, reason) = e is YamlException error ? _text.Explain(error) : _text.ExplainBracket();
                 throw new ConfigurationException(string.Create(CultureInfo.InvariantCulture, $"{path}:{line}: invalid YAML: {reason}"));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -43,9 +43,9 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                 throw new ConfigurationException($"The configuration file {path} cannot be read: {e.Message}");
             }
 
-            if (_faults.Count > 0)
+            if (_errors.Count > 0)
             {
-                throw new ConfigurationException([.. _faults]);
+                throw new ConfigurationException([.. _errors]);
             }
         }
 
@@ -59,7 +59,7 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                 case YamlMappingNode map:
                     foreach (var (key, value) in map.Children)
                     {
-                        Add(Join(at, YamlLines.Restore(key.ToString())), value);
+                        Add(Join(at, YamlDiagnostics.Restore(key.ToString())), value);
                     }
 
                     break;
@@ -70,8 +70,8 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                     }
 
                     break;
-                case YamlScalarNode scalar when _text.FindFault(scalar) is { } fault:
-                    Refuse(at, fault.Line, fault.Reason);
+                case YamlScalarNode scalar when _text.FindError(scalar) is { } error:
+                    AddError(at, error.Line, error.Reason);
                     break;
                 case YamlScalarNode scalar when !IsNull(scalar):
                     AddScalar(at, scalar);
@@ -93,13 +93,13 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                 throw new ConfigurationException($"{path}: the file must hold sections such as 'server:', not a single value.");
             }
 
-            var text = YamlLines.Restore(scalar.Value ?? "");
+            var text = YamlDiagnostics.Restore(scalar.Value ?? "");
             if (!IsPolicy(at))
             {
-                (text, var fault) = placeholders.Expand(text);
-                if (fault is not null)
+                (text, var error) = placeholders.Expand(text);
+                if (error is not null)
                 {
-                    Refuse(at, scalar.Start.Line, fault);
+                    AddError(at, scalar.Start.Line, error);
                 }
             }
 
@@ -113,8 +113,8 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             _lines[at] = scalar.Start.Line;
         }
 
-        private void Refuse(string at, long line, string reason)
-            => _faults.Add(string.Create(CultureInfo.InvariantCulture, $"{at.Replace(':', '.')} ({_name}:{line}): {reason.ReplaceLineEndings(" ")}").TrimStart());
+        private void AddError(string at, long line, string reason)
+            => _errors.Add(string.Create(CultureInfo.InvariantCulture, $"{at.Replace(':', '.')} ({_name}:{line}): {reason.ReplaceLineEndings(" ")}").TrimStart());
 
         // In a policy, ${aws:username} is an IAM policy variable.
         private static bool IsPolicy(string at)

@@ -14,7 +14,7 @@ internal static class BackupRegistration
     public static void AddBackups(this IServiceCollection services, OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment)
     {
         services.AddSingleton(options.Backup);
-        services.AddSingleton(provider => new BackupWork(store.Metadata, store.Storage, provider.GetRequiredService<ReaderRegistry>(), store.RootKey, environment.Time)
+        services.AddSingleton(provider => new BackupRunner(store.Metadata, store.Storage, provider.GetRequiredService<ReaderRegistry>(), store.RootKey, environment.Time)
         {
             Location = LocationOf(options),
             Ownership = store.Ownership,
@@ -31,15 +31,15 @@ internal static class BackupRegistration
         services.AddSingleton<IAdminRoutes, RestoreRoutes>();
     }
 
-    /// <summary>Returns the value for <see cref="BackupWork.Location"/>. Cluster nodes may each have a different storage path.</summary>
+    /// <summary>Returns the value for <see cref="BackupRunner.Location"/>. Cluster nodes may each have a different storage path.</summary>
     public static string LocationOf(BleepStoreOptions options)
-        => options.Cluster is null ? $"{options.Metadata.Place}, {options.Storage.Place}" : "cluster";
+        => options.Cluster is null ? $"{options.Metadata.Location}, {options.Storage.Location}" : "cluster";
 
     /// <summary>Opens a target to back up to.</summary>
     /// <exception cref="BackupTargetException">The name is invalid, or the folder overlaps the storage directory.</exception>
     public static IBackupTarget OpenTarget(string name, BleepStoreOptions options, Func<S3Access> access)
     {
-        BackupTargets.RequireApart(name, options.Storage.LocalRoot);
+        BackupTargets.RequireNoOverlap(name, options.Storage.LocalRoot);
         return BackupTargets.Open(name, access);
     }
 }

@@ -26,7 +26,7 @@ namespace BleepStore.Api.Server.Hosting;
 internal sealed partial class BleepStoreServer : IAsyncDisposable
 {
     private static readonly TimeSpan IdleStopTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan CutStopTimeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ForcedStopTimeout = TimeSpan.FromMilliseconds(200);
 
     private readonly WebApplication _application;
     private readonly OpenedStore _store;
@@ -42,8 +42,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         _options = options;
         _time = time;
         var bound = application.Services.GetRequiredService<IServer>().Features.GetRequiredFeature<IServerAddressesFeature>().Addresses;
-        S3Url = listeners.UrlOf(ListenerKind.S3, bound) ?? throw new InvalidOperationException("The server has no S3 listener.");
-        AdminUrl = listeners.UrlOf(ListenerKind.Admin, bound);
+        S3Url = listeners.FindUrl(ListenerKind.S3, bound) ?? throw new InvalidOperationException("The server has no S3 listener.");
+        AdminUrl = listeners.FindUrl(ListenerKind.Admin, bound);
         Services.GetRequiredService<ConsoleAddresses>().Bind(S3Url, AdminUrl);
     }
 
@@ -64,7 +64,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RaiseThreadPoolMinimum();
-        environment = environment.WithRootKeyOf(options);
+        environment = environment.WithClusterRootKey(options);
         var isStarted = false;
         var builder = CreateBuilder(options, environment, () => Volatile.Read(ref isStarted));
         var certificates = options.Server.IsTls ? TlsCertificates.Open(options.Server) : null;
@@ -72,7 +72,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(listeners.Configure);
         builder.Services.Configure<SocketTransportOptions>(listeners.Configure);
 
-        var store = await StoreOpening.OpenAsync(options, environment, cancellationToken);
+        var store = await StoreOpener.OpenAsync(options, environment, cancellationToken);
         WebApplication? application = null;
         try
         {
@@ -89,9 +89,9 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             application.Run(application.Services.GetRequiredService<RequestDispatcher>().InvokeAsync);
             await application.StartAsync(cancellationToken);
             var server = new BleepStoreServer(application, store, options, environment.Time, listeners);
-            application.Services.GetRequiredService<DrainState>().BecomeReady();
+            application.Services.GetRequiredService<DrainState>().MarkReady();
             Volatile.Write(ref isStarted, true);
-            server.TellStart(environment.Terminal);
+            server.LogStartup(environment.Terminal);
             return server;
         }
         catch
@@ -118,26 +118,26 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         _isStopped = true;
         var drain = Services.GetRequiredService<DrainState>();
         var logger = Services.GetRequiredService<ILogger<BleepStoreServer>>();
-        drain.BecomeUnready();
+        drain.MarkNotReady();
         Log.Stopping(logger, drain.InFlight);
         using var timeout = new CancellationTokenSource();
         await using var link = abort.Register(timeout.Cancel);
         try
         {
             await _time.DelayAsync(_options.Server.DrainDelay, timeout.Token);
-            await _time.WaitAsync(drain.RefuseNewAsync(), _options.Server.ShutdownTimeout, timeout.Token);
+            await _time.WaitAsync(drain.DrainAsync(), _options.Server.ShutdownTimeout, timeout.Token);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
-            _ = drain.RefuseNewAsync();
+            _ = drain.DrainAsync();
             if (drain.InFlight > 0)
             {
-                Log.Cut(logger, drain.InFlight);
+                Log.RequestsAborted(logger, drain.InFlight);
             }
         }
 
         // The grace period is over. Wait only for background services to finish their current step.
-        using var end = new CancellationTokenSource(drain.InFlight == 0 ? IdleStopTimeout : CutStopTimeout, _time);
+        using var end = new CancellationTokenSource(drain.InFlight == 0 ? IdleStopTimeout : ForcedStopTimeout, _time);
         await _application.StopAsync(end.Token);
         Log.Stopped(logger);
     }
@@ -165,8 +165,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             ConsoleLogging.Configure(builder.Logging, options.Logging, isStarted);
         }
 
-        ConsoleLogging.HideTargets(builder.Logging, options.Logging.Level);
-        ConsoleLogging.MuteFloods(builder.Logging, options.Logging.Level);
+        ConsoleLogging.SuppressRequestUrls(builder.Logging, options.Logging.Level);
+        ConsoleLogging.SuppressHttp2Errors(builder.Logging, options.Logging.Level);
         builder.AddServiceDefaults();
         return builder;
     }
@@ -179,15 +179,15 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         services.AddSingleton(options);
         services.AddSingleton(environment.Time);
         services.AddSingleton<DrainState>();
-        services.AddSingleton<ForwardedRequests>();
+        services.AddSingleton<ForwardedHeadersResolver>();
         services.AddSingleton<DiagnosticSource, BadRequestEvents>();
-        services.AddSingleton<ReadChoice>();
+        services.AddSingleton<ReadConsistencySelector>();
         services.AddSingleton<RequestDispatcher>();
         services.AddSingleton<ConsoleAddresses>();
         services.AddSingleton<ConsolePages>();
         services.AddSingleton<ConsoleOrigin>();
         services.AddSingleton<ConsoleArchive>();
-        services.AddSingleton<ConsoleRights>();
+        services.AddSingleton<ConsolePermissions>();
         services.AddSingleton<ConsoleApi>();
         services.AddStore(store, options, environment);
         services.AddSingleton(options.Encryption.ToSettings());
@@ -216,7 +216,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
         if (environment.OwnsProcess)
         {
-            services.AddHostedService(provider => new IdleMemory(provider.GetRequiredService<TimeProvider>()));
+            services.AddHostedService(provider => new IdleMemoryTrimmer(provider.GetRequiredService<TimeProvider>()));
         }
 
         services.AddSingleton(new ConfiguredAccessKeys([options.Auth.AccessKey, .. options.Auth.Users.Select(user => user.AccessKey)]));
@@ -245,12 +245,12 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         ThreadPool.SetMinThreads(Math.Max(workers, Environment.ProcessorCount * perProcessor), completionPorts);
     }
 
-    private void TellStart(TextWriter? terminal)
+    private void LogStartup(TextWriter? terminal)
     {
         var logger = Services.GetRequiredService<ILogger<BleepStoreServer>>();
         if (terminal is not null && _options.Logging is { Format: LogFormat.Text, Level: <= LogLevel.Information })
         {
-            terminal.WriteLine(StartLines.ForTerminal(_options, S3Url, AdminUrl));
+            terminal.WriteLine(StartupBanner.ForTerminal(_options, S3Url, AdminUrl));
         }
         else
         {
@@ -259,10 +259,10 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
                 BuildInformation.Version,
                 S3Url.GetLeftPart(UriPartial.Authority),
                 AdminUrl?.GetLeftPart(UriPartial.Authority) ?? "off",
-                StartLines.DataOf(_options),
+                StartupBanner.DescribeDataLocation(_options),
                 _store.Metadata.Engine,
                 _store.Storage.Name);
-            if (StartLines.HasDefaultKeys(_options))
+            if (StartupBanner.HasDefaultKeys(_options))
             {
                 Log.DefaultCredentials(logger, CredentialOptions.DefaultAccessKey, CredentialOptions.DefaultSecretKey);
             }
@@ -275,12 +275,12 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
         if (_store.Storage.IsDurable != _store.Metadata.IsDurable)
         {
-            Log.HalfDurable(logger);
+            Log.MixedDurability(logger);
         }
 
         if (NetworkFileSystem.Find(_options) is var (path, kind))
         {
-            Log.OnNetwork(logger, path, kind);
+            Log.NetworkFileSystemDetected(logger, path, kind);
         }
     }
 
@@ -310,13 +310,13 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             1306,
             LogLevel.Warning,
             "Either the metadata engine or the storage backend is in-memory. Objects will be lost on exit, and the persistent data will not be cleaned up")]
-        public static partial void HalfDurable(ILogger logger);
+        public static partial void MixedDurability(ILogger logger);
 
         [LoggerMessage(
             1307,
             LogLevel.Warning,
             "{Path} is on a network file system ({Kind}), where a crash or a second server can corrupt the store. Use a local disk")]
-        public static partial void OnNetwork(ILogger logger, string path, string kind);
+        public static partial void NetworkFileSystemDetected(ILogger logger, string path, string kind);
 
         [LoggerMessage(1309, LogLevel.Warning, "Running in read-only mode: writes are rejected and background work is disabled")]
         public static partial void ReadOnly(ILogger logger);
@@ -325,7 +325,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         public static partial void Stopping(ILogger logger, int inFlight);
 
         [LoggerMessage(1304, LogLevel.Warning, "Shutdown grace period ended; aborting {InFlight} requests")]
-        public static partial void Cut(ILogger logger, int inFlight);
+        public static partial void RequestsAborted(ILogger logger, int inFlight);
 
         [LoggerMessage(1305, LogLevel.Information, "Stopped")]
         public static partial void Stopped(ILogger logger);

@@ -6,27 +6,27 @@ namespace BleepStore.Api.Server.Hosting;
 internal sealed partial class CertificateRenewal(TlsCertificates certificates, TimeProvider time, ILogger<CertificateRenewal> logger) : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Notice = TimeSpan.FromDays(14);
+    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(14);
 
-    private bool _isEndTold;
+    private bool _hasLoggedExpiry;
 
     /// <summary>Reloads the certificate if it changed, and warns once if it expires soon.</summary>
-    public void Look()
+    public void Check()
     {
-        if (certificates.Renew(out var fault))
+        if (certificates.TryReload(out var error))
         {
-            _isEndTold = false;
-            Log.Renewed(logger, certificates.Certificate.Subject, Day(certificates.Certificate.NotAfter));
+            _hasLoggedExpiry = false;
+            Log.Renewed(logger, certificates.Certificate.Subject, FormatUtc(certificates.Certificate.NotAfter));
         }
-        else if (fault is not null)
+        else if (error is not null)
         {
-            Log.Unusable(logger, fault);
+            Log.ReloadFailed(logger, error);
         }
 
-        if (!_isEndTold && certificates.Certificate.NotAfter.ToUniversalTime() - time.GetUtcNow().UtcDateTime < Notice)
+        if (!_hasLoggedExpiry && certificates.Certificate.NotAfter.ToUniversalTime() - time.GetUtcNow().UtcDateTime < ExpiryWarningPeriod)
         {
-            _isEndTold = true;
-            Log.Ends(logger, certificates.Certificate.Subject, Day(certificates.Certificate.NotAfter));
+            _hasLoggedExpiry = true;
+            Log.Expiring(logger, certificates.Certificate.Subject, FormatUtc(certificates.Certificate.NotAfter));
         }
     }
 
@@ -35,12 +35,12 @@ internal sealed partial class CertificateRenewal(TlsCertificates certificates, T
         using var timer = new PeriodicTimer(Interval, time);
         do
         {
-            Look();
+            Check();
         }
         while (await timer.WaitForNextTickAsync(stoppingToken));
     }
 
-    private static string Day(DateTime local) => local.ToUniversalTime().ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture);
+    private static string FormatUtc(DateTime local) => local.ToUniversalTime().ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture);
 
     private static partial class Log
     {
@@ -48,9 +48,9 @@ internal sealed partial class CertificateRenewal(TlsCertificates certificates, T
         public static partial void Renewed(ILogger logger, string subject, string end);
 
         [LoggerMessage(1331, LogLevel.Error, "Failed to reload the TLS certificate or key; keeping the previous certificate: {Reason}")]
-        public static partial void Unusable(ILogger logger, string reason);
+        public static partial void ReloadFailed(ILogger logger, string reason);
 
         [LoggerMessage(1332, LogLevel.Warning, "The certificate for {Subject} expires at {End}; renew it")]
-        public static partial void Ends(ILogger logger, string subject, string end);
+        public static partial void Expiring(ILogger logger, string subject, string end);
     }
 }

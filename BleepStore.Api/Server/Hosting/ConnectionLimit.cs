@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Connections;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>Limits the total number of connections across endpoints. Kestrel's own limit applies per endpoint.</summary>
-/// <param name="most">The maximum number of open connections. Excess connections are closed immediately.</param>
-internal sealed class ConnectionLimit(long most)
+/// <param name="maxConnections">The maximum number of open connections. Excess connections are closed immediately.</param>
+internal sealed class ConnectionLimit(long maxConnections)
 {
     private long _open;
 
@@ -13,7 +13,7 @@ internal sealed class ConnectionLimit(long most)
     {
         try
         {
-            if (Interlocked.Increment(ref _open) <= most)
+            if (Interlocked.Increment(ref _open) <= maxConnections)
             {
                 await next(connection);
             }

@@ -14,13 +14,13 @@ internal static class ConsoleLogging
     private const string Http2Category = "Microsoft.AspNetCore.Server.Kestrel.Http2";
 
     /// <summary>Suppresses the framework's request URL logging at every level, because a logged presigned URL grants access to anyone who reads it.</summary>
-    public static void HideTargets(ILoggingBuilder logging, LogLevel minimum)
+    public static void SuppressRequestUrls(ILoggingBuilder logging, LogLevel minimum)
         => logging.AddFilter(RequestCategory, level => level >= LogLevel.Warning && level >= minimum);
 
     /// <summary>
     /// Suppresses HTTP/2 protocol errors, which a client could trigger thousands of times per second. Kestrel already closes such connections.
     /// </summary>
-    public static void MuteFloods(ILoggingBuilder logging, LogLevel minimum)
+    public static void SuppressHttp2Errors(ILoggingBuilder logging, LogLevel minimum)
         => logging.AddFilter(Http2Category, level => level < LogLevel.Warning && level >= minimum);
 
     /// <summary>Registers the console logger.</summary>
@@ -57,7 +57,7 @@ internal static class ConsoleLogging
         // Keep the framework's formatters but replace its provider, which writes one line at a time.
         var formatter = options.Format == LogFormat.Json ? ConsoleFormatterNames.Json : ConsoleFormatterNames.Simple;
         logging.ClearProviders();
-        logging.Services.AddSingleton<ILoggerProvider>(provider => new ConsoleLines(
+        logging.Services.AddSingleton<ILoggerProvider>(provider => new BatchingConsoleLoggerProvider(
             provider.GetServices<ConsoleFormatter>().First(candidate => candidate.Name == formatter), Console.OpenStandardOutput()));
     }
 }

@@ -20,16 +20,16 @@ internal static class DescriptorLimit
     /// <summary>The worst case: one blob file and one database reader.</summary>
     private const long PerRequest = 3;
 
-    private const long FewestConnections = 16;
+    private const long MinConnections = 16;
 
     /// <summary>Returns the S3 connection limit, or null if the open file limit is unknown.</summary>
-    /// <param name="requestsEach">The maximum number of concurrent requests per connection.</param>
-    public static long? Connections(int requestsEach)
+    /// <param name="requestsPerConnection">The maximum number of concurrent requests per connection.</param>
+    public static long? GetMaxConnections(int requestsPerConnection)
     {
         try
         {
             // The runtime has already raised the soft limit to the hard limit.
-            return OperatingSystem.IsLinux() ? ConnectionsOf(File.ReadAllText("/proc/self/limits"), requestsEach) : null;
+            return OperatingSystem.IsLinux() ? ComputeMaxConnections(File.ReadAllText("/proc/self/limits"), requestsPerConnection) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -38,13 +38,13 @@ internal static class DescriptorLimit
     }
 
     /// <summary>Computes the connection limit from the contents of <c>/proc/self/limits</c>.</summary>
-    public static long? ConnectionsOf(string limits, int requestsEach)
+    public static long? ComputeMaxConnections(string limits, int requestsPerConnection)
     {
         const string name = "Max open files";
         var line = limits.Split('\n').FirstOrDefault(text => text.StartsWith(name, StringComparison.Ordinal));
         return line?[name.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries) is [var soft, ..]
             && long.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out var files)
-                ? Math.Max(FewestConnections, (files - Reserved) / (1 + (PerRequest * requestsEach)))
+                ? Math.Max(MinConnections, (files - Reserved) / (1 + (PerRequest * requestsPerConnection)))
                 : null;
     }
 }

@@ -21,13 +21,13 @@ internal sealed class DrainState
     public int InFlight => Volatile.Read(ref _inFlight);
 
     /// <summary>The store is open and the listeners are bound.</summary>
-    public void BecomeReady() => _isReady = true;
+    public void MarkReady() => _isReady = true;
 
     /// <summary>Reports not ready but keeps accepting requests.</summary>
-    public void BecomeUnready() => _isReady = false;
+    public void MarkNotReady() => _isReady = false;
 
     /// <summary>Starts rejecting new requests. The task completes when all in-flight requests have finished.</summary>
-    public Task RefuseNewAsync()
+    public Task DrainAsync()
     {
         _isReady = false;
         _isDraining = true;

@@ -35,11 +35,11 @@ internal sealed class ForwardedChain
         }
 
         var forwarded = headers["Forwarded"];
-        return forwarded.Count == 0 ? null : OfElements(SplitOutsideQuotes(forwarded.ToString(), ','));
+        return forwarded.Count == 0 ? null : FromElements(SplitOutsideQuotes(forwarded.ToString(), ','));
     }
 
     /// <summary>Returns <c>http</c> or <c>https</c> for the given hop, or null if unknown.</summary>
-    public string? Scheme(int steps) => At(_protocols, steps)?.ToLowerInvariant() switch
+    public string? Scheme(int hops) => At(_protocols, hops)?.ToLowerInvariant() switch
     {
         "https" or "wss" => "https",
         "http" or "ws" => "http",
@@ -47,11 +47,11 @@ internal sealed class ForwardedChain
     };
 
     /// <summary>Returns the requested host, or null if it is missing or invalid.</summary>
-    public string? Host(int steps) => At(_hosts, steps) is { } host && IsHost(host) ? host : null;
+    public string? Host(int hops) => At(_hosts, hops) is { } host && IsHost(host) ? host : null;
 
     /// <summary>Returns the requested port, or null if it is missing or invalid.</summary>
-    public int? Port(int steps)
-        => int.TryParse(At(_ports, steps), System.Globalization.NumberStyles.None, null, out var port) && port is > 0 and <= IPEndPoint.MaxPort ? port : null;
+    public int? Port(int hops)
+        => int.TryParse(At(_ports, hops), System.Globalization.NumberStyles.None, null, out var port) && port is > 0 and <= IPEndPoint.MaxPort ? port : null;
 
     /// <summary>Parses an IPv4 or IPv6 address with an optional port. Returns false for <c>unknown</c> and obfuscated identifiers.</summary>
     public static bool TryParseAddress(string text, out IPAddress? address)
@@ -66,12 +66,12 @@ internal sealed class ForwardedChain
     }
 
     // A proxy that overwrites the header leaves fewer entries than hops. The first entry then describes the client.
-    private static string? At(string[] words, int steps) => words.Length == 0 ? null : words[^Math.Min(steps, words.Length)];
+    private static string? At(string[] entries, int hops) => entries.Length == 0 ? null : entries[^Math.Min(hops, entries.Length)];
 
     private static string[] Split(StringValues values)
         => values.Count == 0 ? [] : values.ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    private static ForwardedChain OfElements(List<string> elements)
+    private static ForwardedChain FromElements(List<string> elements)
     {
         var (addresses, protocols, hosts) = (new string[elements.Count], new string[elements.Count], new string[elements.Count]);
         for (var i = 0; i < elements.Count; i++)

@@ -18,7 +18,7 @@ internal sealed unsafe class HeaderEncoding : Encoding
     public static readonly HeaderEncoding Targets = new(RequestTarget.Repair, Ascii(from: '!', except: '%'));
 
     /// <summary>
-    /// Decodes Content-Length. An invalid value becomes <see cref="S3RequestParser.NoLength"/> so that the pipeline rejects only that request.
+    /// Decodes Content-Length. An invalid value becomes <see cref="S3RequestParser.InvalidLength"/> so that the pipeline rejects only that request.
     /// Kestrel would close the whole HTTP/2 connection.
     /// </summary>
     public static readonly HeaderEncoding Lengths = new(ReadLength, SearchValues.Create(ReadOnlySpan<byte>.Empty));
@@ -59,7 +59,7 @@ internal sealed unsafe class HeaderEncoding : Encoding
     }
 
     private static string ReadLength(ReadOnlySpan<byte> bytes)
-        => (long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var length) ? length : S3RequestParser.NoLength).ToString(CultureInfo.InvariantCulture);
+        => (long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var length) ? length : S3RequestParser.InvalidLength).ToString(CultureInfo.InvariantCulture);
 
     // Bytes that always decode to themselves.
     private static SearchValues<byte> Ascii(char from, char except = '\0')

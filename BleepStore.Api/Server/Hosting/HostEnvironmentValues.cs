@@ -32,7 +32,7 @@ internal sealed record HostEnvironmentValues
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
     /// <summary>In a cluster without an explicit root key, returns a copy with the root key derived from the cluster secret.</summary>
-    public HostEnvironmentValues WithRootKeyOf(BleepStoreOptions options)
+    public HostEnvironmentValues WithClusterRootKey(BleepStoreOptions options)
         => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(RootKeyFile.EnvironmentVariable)
             ? this
             : this with { Variables = new Dictionary<string, string>(Variables) { [RootKeyFile.EnvironmentVariable] = ClusterNode.DeriveRootKey(cluster.Secret) } };

@@ -25,5 +25,5 @@ internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
     public bool IsAtRequestLine { get; set; } = true;
 
     /// <summary>Set when the current request is a placeholder for one that Kestrel rejected.</summary>
-    public Refusal? Refusal { get; set; }
+    public RequestRejection? Rejection { get; set; }
 }

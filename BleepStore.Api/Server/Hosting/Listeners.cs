@@ -18,13 +18,13 @@ namespace BleepStore.Api.Server.Hosting;
 internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? certificates)
 {
     private readonly List<(IPEndPoint Asked, string Key, ListenerKind Kind)> _listeners = [];
-    private readonly ImmutableArray<IPNetwork> _proxies = ForwardedRequests.Networks(options.Server.TrustedProxies);
+    private readonly ImmutableArray<IPNetwork> _proxies = ForwardedHeadersResolver.ParseNetworks(options.Server.TrustedProxies);
 
     public void Configure(KestrelServerOptions kestrel)
     {
         S3Kestrel.Configure(kestrel);
         var https = certificates?.ToHandshake();
-        Listen(kestrel, ListenerKind.S3, "server.host", options.Server.Host, "server.port", options.Server.Port, https, MostConnections());
+        Listen(kestrel, ListenerKind.S3, "server.host", options.Server.Host, "server.port", options.Server.Port, https, GetMaxConnections());
         if (options.Server.AdminPort is { } adminPort)
         {
             Listen(kestrel, ListenerKind.Admin, "server.admin_host", options.Server.AdminHost, "server.admin_port", adminPort, https, DescriptorLimit.AdminConnections);
@@ -60,7 +60,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     }
 
     /// <summary>Returns the URL of the first bound listener of the given kind.</summary>
-    public Uri? UrlOf(ListenerKind kind, IEnumerable<string> bound)
+    public Uri? FindUrl(ListenerKind kind, IEnumerable<string> bound)
     {
         // Kestrel reports addresses in the order they were configured.
         foreach (var (listener, address) in _listeners.Zip(bound))
@@ -78,18 +78,18 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         return null;
     }
 
-    private long MostConnections()
+    private long GetMaxConnections()
     {
         var configured = options.Limits.MaxConnections is > 0 and var connections ? connections : long.MaxValue;
-        return Math.Min(configured, DescriptorLimit.Connections(options.Server.IsTls ? DescriptorLimit.StreamsPerConnection : 1) ?? configured);
+        return Math.Min(configured, DescriptorLimit.GetMaxConnections(options.Server.IsTls ? DescriptorLimit.StreamsPerConnection : 1) ?? configured);
     }
 
     private void Listen(
         KestrelServerOptions kestrel, ListenerKind kind, string hostKey, string host, string portKey, int port, TlsHandshakeCallbackOptions? https,
-        long mostConnections)
+        long maxConnections)
     {
         var addresses = Resolve(hostKey, host);
-        var limit = new ConnectionLimit(mostConnections);
+        var limit = new ConnectionLimit(maxConnections);
         // With port 0, each address would get a different port, so bind only the first.
         foreach (var address in port == 0 ? addresses.Take(1) : addresses)
         {
@@ -118,8 +118,8 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
 
     private Task IdentifyAsync(ConnectionContext connection, ListenerKind kind, ConnectionDelegate next)
     {
-        var remote = ToPlain(connection);
-        connection.Features.Set(new ListenerFeature(kind, remote is not null && ForwardedRequests.Contains(_proxies, remote)));
+        var remote = NormalizeRemoteAddress(connection);
+        connection.Features.Set(new ListenerFeature(kind, remote is not null && ForwardedHeadersResolver.Contains(_proxies, remote)));
         return next(connection);
     }
 
@@ -127,9 +127,9 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     {
         try
         {
-            if (await PlainHttp.IsSpokenAsync(connection))
+            if (await PlainHttp.DetectAsync(connection))
             {
-                await Http1Connection.ServeAsync(connection, decrypted, PlainHttp.Refusal);
+                await Http1Connection.ServeAsync(connection, decrypted, PlainHttp.Rejection);
                 return;
             }
         }
@@ -147,14 +147,14 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         => connection.Features.Get<ITlsApplicationProtocolFeature>()?.ApplicationProtocol.Span.SequenceEqual("h2"u8) == true;
 
     // A dual-stack socket reports IPv4 clients as IPv4-mapped IPv6 addresses.
-    private static IPAddress? ToPlain(ConnectionContext connection)
+    private static IPAddress? NormalizeRemoteAddress(ConnectionContext connection)
     {
         if (connection.RemoteEndPoint is not IPEndPoint remote)
         {
             return null;
         }
 
-        var plain = NetworkAddress.Plain(remote.Address);
+        var plain = NetworkAddress.Normalize(remote.Address);
         if (!ReferenceEquals(plain, remote.Address))
         {
             connection.RemoteEndPoint = new IPEndPoint(plain, remote.Port);

@@ -6,7 +6,7 @@ namespace BleepStore.Api.Server.Hosting;
 internal static class NetworkFileSystem
 {
     /// <summary>Returns the first store path on a network file system and the file system type, or null if none is detected.</summary>
-    public static (string Path, string Kind)? Find(BleepStoreOptions options, Func<string, (DriveType Type, string Kind)>? look = null)
+    public static (string Path, string Kind)? Find(BleepStoreOptions options, Func<string, (DriveType Type, string Kind)>? getDriveInfo = null)
     {
         string?[] paths =
         [
@@ -15,7 +15,7 @@ internal static class NetworkFileSystem
         ];
         foreach (var path in paths.OfType<string>())
         {
-            if ((look ?? Look)(path) is { Type: DriveType.Network } found)
+            if ((getDriveInfo ?? GetDriveInfo)(path) is { Type: DriveType.Network } found)
             {
                 return (path, found.Kind);
             }
@@ -24,7 +24,7 @@ internal static class NetworkFileSystem
         return null;
     }
 
-    private static (DriveType Type, string Kind) Look(string path)
+    private static (DriveType Type, string Kind) GetDriveInfo(string path)
     {
         try
         {

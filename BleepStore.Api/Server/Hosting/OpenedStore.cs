@@ -67,10 +67,10 @@ internal static class OpenedStoreRegistration
         services.AddSingleton(store.RootKey);
         services.AddSingleton(_ => RootKeyRotation.Of(options, environment, store.Metadata, store.RootKey));
         services.AddSingleton(new BlobIdSource(store.Boot.Node, store.Boot.Boot, store.Boot.SequenceBase));
-        services.AddSingleton(InlineLimit.Of(options.Storage.UsedInlineThreshold, store.Metadata.MaxInlineBytes));
+        services.AddSingleton(InlineLimit.Create(options.Storage.EffectiveInlineThreshold, store.Metadata.MaxInlineBytes));
         services.AddSingleton(environment.CrashPoints);
         services.AddSingleton<ICredentialLookup, StoreCredentialLookup>();
-        services.AddSingleton(FreeSpaceGuard.Of(
+        services.AddSingleton(FreeSpaceGuard.Create(
             store.Storage,
             options.Storage.Directory,
             store.Metadata,

@@ -10,11 +10,11 @@ internal static class ReadyFile
     public static async Task WriteAsync(string path, Uri s3, Uri? admin, CancellationToken cancellationToken)
     {
         var content = ToJson(s3, admin);
-        var unfinished = path + ".new";
+        var temporaryPath = path + ".new";
         try
         {
-            await File.WriteAllBytesAsync(unfinished, content, cancellationToken);
-            File.Move(unfinished, path, overwrite: true);
+            await File.WriteAllBytesAsync(temporaryPath, content, cancellationToken);
+            File.Move(temporaryPath, path, overwrite: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

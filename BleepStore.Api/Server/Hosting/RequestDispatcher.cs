@@ -9,8 +9,8 @@ namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>Routes each request to the console, admin API, system endpoints, IAM/STS or S3, and rejects requests while draining.</summary>
 internal sealed class RequestDispatcher(
-    ForwardedRequests forwarded, S3Pipeline s3, QueryPipeline query, AdminPipeline admin, BesideS3Endpoints beside, DrainState drain,
-    ConsolePages console, ConsoleOrigin consoleOrigin, ConsoleApi consoleApi, ReadChoice reads)
+    ForwardedHeadersResolver forwarded, S3Pipeline s3, QueryPipeline query, AdminPipeline admin, SystemEndpoints systemEndpoints, DrainState drain,
+    ConsolePages console, ConsoleOrigin consoleOrigin, ConsoleApi consoleApi, ReadConsistencySelector reads)
 {
     public async Task InvokeAsync(HttpContext context)
     {
@@ -42,36 +42,36 @@ internal sealed class RequestDispatcher(
     private async Task DispatchAsync(HttpContext context, ListenerFeature listener)
     {
         forwarded.Resolve(context, listener.IsFromProxy);
-        if (listener.Refusal is { } refusal)
+        if (listener.Rejection is { } rejection)
         {
-            await s3.RefuseAsync(context, refusal.Error, refusal.RequestLine);
+            await s3.RejectAsync(context, rejection.Error, rejection.RequestLine);
             return;
         }
 
         var isAdmin = listener.Kind == ListenerKind.Admin;
-        if (isAdmin ? await console.TryAnswerAsync(context) : consoleOrigin.TryAnswer(context))
+        if (isAdmin ? await console.TryHandleAsync(context) : consoleOrigin.TryHandle(context))
         {
             return;
         }
 
-        if (!isAdmin && await beside.TryAnswerAsync(context))
+        if (!isAdmin && await systemEndpoints.TryHandleAsync(context))
         {
             // Probes stay available while draining.
             return;
         }
 
         // A provisional span name until the operation is known. Arbitrary client-supplied methods must not become span names.
-        RequestTracing.Name(context.Request.Method is "GET" or "HEAD" or "PUT" or "POST" or "DELETE" or "OPTIONS" ? context.Request.Method : "HTTP");
+        RequestTracing.SetName(context.Request.Method is "GET" or "HEAD" or "PUT" or "POST" or "DELETE" or "OPTIONS" ? context.Request.Method : "HTTP");
         if (!drain.TryEnter())
         {
-            Refuse(context);
+            Reject(context);
             return;
         }
 
         reads.Apply(context);
         try
         {
-            await (isAdmin ? consoleApi.Takes(context) ? consoleApi.AnswerAsync(context) : admin.InvokeAsync(context) : query.Takes(context) ? query.InvokeAsync(context) : s3.InvokeAsync(context));
+            await (isAdmin ? consoleApi.CanHandle(context) ? consoleApi.HandleAsync(context) : admin.InvokeAsync(context) : query.CanHandle(context) ? query.InvokeAsync(context) : s3.InvokeAsync(context));
         }
         finally
         {
@@ -79,7 +79,7 @@ internal sealed class RequestDispatcher(
         }
     }
 
-    private static void Refuse(HttpContext context)
+    private static void Reject(HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         context.Response.Headers.RetryAfter = "1";

@@ -7,7 +7,7 @@ namespace BleepStore.Api.Server.Hosting;
 internal static class RequestTarget
 {
     // A deliberately invalid escape, which the S3 parser rejects.
-    private const string RefusedNul = "%~00";
+    private const string InvalidNulEscape = "%~00";
 
     private static readonly SearchValues<byte> Visible = SearchValues.Create([.. Enumerable.Range('!', '~' - '!' + 1).Select(b => (byte)b)]);
 
@@ -29,7 +29,7 @@ internal static class RequestTarget
         {
             if (i < path.Length && path[i..].StartsWith("%00"u8))
             {
-                text.Append(RefusedNul);
+                text.Append(InvalidNulEscape);
                 i += "%00".Length - 1;
             }
             else if (Visible.Contains(target[i]))

@@ -75,8 +75,8 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton<AclReader>();
         services.AddSingleton<BucketConfigurations>();
         services.AddSingleton(new DefaultOrigins(settings.CorsDefaultOrigins));
-        services.AddSingleton<CrossOriginAccess>();
-        services.AddSingleton<WebsiteAnswers>();
+        services.AddSingleton<CorsEvaluator>();
+        services.AddSingleton<WebsiteHandler>();
         services.TryAddSingleton(EncryptionSettings.Default);
         services.AddSingleton<StoreKeys>();
         services.AddSingleton<ObjectKeys>();
@@ -86,13 +86,13 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton<ObjectCopier>();
         services.AddSingleton<PartReader>();
         services.AddSingleton<LockVisibility>();
-        services.AddSingleton<CopiedTags>();
-        services.AddSingleton<ObjectRead>();
+        services.AddSingleton<TagCopyAuthorizer>();
+        services.AddSingleton<ObjectReadHandler>();
         services.AddSingleton<PutObject>();
-        services.TryAddSingleton<DamageCounts>();
-        services.AddSingleton<ReadDamage>();
-        services.AddSingleton<LateAnswers>();
-        services.AddSingleton<ListingTurns>();
+        services.TryAddSingleton<CorruptionCounters>();
+        services.AddSingleton<CorruptionReporter>();
+        services.AddSingleton<DeferredResponses>();
+        services.AddSingleton<ListingLimiter>();
         services.AddSingleton<S3ResponseWriter>();
         services.AddSingleton(provider => new S3Router(S3Operations.All, provider));
         services.TryAddSingleton(new ReadOnlyMode(IsEnabled: false));
@@ -103,8 +103,8 @@ internal static class S3ServiceCollectionExtensions
     private static IServiceCollection AddMaintenance(this IServiceCollection services, S3Settings settings)
     {
         // The heartbeat must start first and stop last, because the other services write to the store.
-        services.AddSingleton<ServerPresence>();
-        services.AddHostedService(provider => provider.GetRequiredService<ServerPresence>());
+        services.AddSingleton<Heartbeat>();
+        services.AddHostedService(provider => provider.GetRequiredService<Heartbeat>());
         services.TryAddSingleton(provider => StorageOwnership.Untracked(provider.GetRequiredService<IMetadataStore>()));
         services.AddSingleton<IHealthCondition, OwnershipCondition>();
         services.AddSingleton<OwnershipRenewal>();
@@ -118,7 +118,7 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton(provider =>
         {
             var (delivery, targets) = (provider.GetRequiredService<EventDelivery>(), provider.GetRequiredService<DeliverySettings>());
-            return new EventAudience([.. targets.Targets.Select(target => target.Name)], () => delivery.ToldOfAll, () => delivery.IsFull, delivery.Wake);
+            return new EventSubscribers([.. targets.Targets.Select(target => target.Name)], () => delivery.GlobalTargets, () => delivery.IsFull, delivery.Wake);
         });
         services.AddSingleton<EventIntents>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<WriteQueue>(provider, new WriteQueueSettings(provider.GetRequiredService<DeliverySettings>().Consistency)));
@@ -131,11 +131,11 @@ internal static class S3ServiceCollectionExtensions
             provider.GetRequiredService<IMetadataStore>(), settings.UploadLease, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton(settings.Lifecycle);
         services.TryAddSingleton<LifecycleCounts>();
-        services.AddSingleton<LifecycleWork>();
+        services.AddSingleton<LifecycleWorker>();
         services.AddHostedService<BackgroundWork>();
         services.AddSingleton(settings.AccessLogs);
         services.AddSingleton<AccessLogBuffer>();
-        services.AddSingleton<AccessLogRights>();
+        services.AddSingleton<AccessLogPolicy>();
         services.AddSingleton<AccessLogDelivery>();
         services.AddHostedService(provider => provider.GetRequiredService<AccessLogDelivery>());
         services.TryAddSingleton<IntegrityChecks>();

@@ -24,7 +24,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     public bool IsTakeover { get; init; }
 
     /// <summary>Opens the storage with <paramref name="open"/> and rejects it if it is empty or another store's.</summary>
-    public async Task<StoragePlace> OpenAsync(Func<ValueTask<StoragePlace>> open, CancellationToken cancellationToken)
+    public async Task<StorageFactory> OpenAsync(Func<ValueTask<StorageFactory>> open, CancellationToken cancellationToken)
     {
         var storage = options.Storage;
         var backends = await metadata.ListBackendsAsync(cancellationToken);
@@ -58,11 +58,11 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     }
 
     /// <summary>Call before starting a boot.</summary>
-    public async Task<StorageOwnership> CreateOwnershipAsync(StoragePlace place, CancellationToken cancellationToken)
+    public async Task<StorageOwnership> CreateOwnershipAsync(StorageFactory place, CancellationToken cancellationToken)
     {
-        var boots = await metadata.ListBootsAsync(StoreOpening.Node, cancellationToken);
+        var boots = await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken);
         var isRemote = options.Storage.IsRemote;
-        var storage = options.Storage.Directory is null ? options.Storage.Place : CanonicalPath.Of(options.Storage.Place);
+        var storage = options.Storage.Directory is null ? options.Storage.Location : CanonicalPath.Of(options.Storage.Location);
         var settings = new OwnershipSettings(await IdentifyAsync(options.Metadata, cancellationToken), storage)
         {
             IsRemote = isRemote,
@@ -76,16 +76,16 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
 
     private StartException EmptyStorage() => new(
         ExitCodes.StoreUnavailable,
-        $"The metadata references stored objects, but {options.Storage.Place} has no readable store.json. "
+        $"The metadata references stored objects, but {options.Storage.Location} has no readable store.json. "
         + "Check that the disk is mounted and that the storage settings and permissions are correct. "
         + "If the storage is permanently lost, restore a backup, or run 'bleepstore storage claim --offline --force' to continue without it.");
 
     private async Task<DatabaseIdentity> IdentifyAsync(MetadataOptions database, CancellationToken cancellationToken) => new(
         !options.Storage.IsRemote ? null
-            : database.Directory is { } directory ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Place)}"
+            : database.Directory is { } directory ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Location)}"
             : metadata is SharedMetadataStore shared ? await shared.ReadIdentityAsync(cancellationToken)
             : null,
-        database.IsOnDisk ? CanonicalPath.Of(database.Place) : null);
+        database.IsOnDisk ? CanonicalPath.Of(database.Location) : null);
 
     // The id is stored next to the database: it moves with the data directory, but a copy of the database does not have it.
     private string GetInstanceId(string directory)

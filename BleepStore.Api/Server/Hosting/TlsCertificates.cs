@@ -15,7 +15,7 @@ internal sealed class TlsCertificates
     private readonly string _keyPath;
     private Pair _loaded;
     private Pair _seen;
-    private bool _isTried;
+    private bool _loadAttempted;
 
     private TlsCertificates(string certificatePath, string keyPath)
     {
@@ -52,33 +52,33 @@ internal sealed class TlsCertificates
     /// <summary>
     /// Reloads changed files once two consecutive calls see the same contents, to avoid loading a half-updated pair. Each version is attempted once.
     /// </summary>
-    /// <param name="fault">The reason the changed files failed to load, or null.</param>
+    /// <param name="error">The reason the changed files failed to load, or null.</param>
     /// <returns>True if a new certificate was loaded.</returns>
-    public bool Renew(out string? fault)
+    public bool TryReload(out string? error)
     {
-        fault = null;
+        error = null;
         var found = Find();
         if (found != _seen)
         {
-            (_seen, _isTried) = (found, false);
+            (_seen, _loadAttempted) = (found, false);
             return false;
         }
 
-        if (_isTried || found == _loaded)
+        if (_loadAttempted || found == _loaded)
         {
             return false;
         }
 
-        _isTried = true;
+        _loadAttempted = true;
         try
         {
-            Current = found.Missing is null ? Load(found) : throw new IOException(found.Missing);
+            Current = found.ReadError is null ? Load(found) : throw new IOException(found.ReadError);
             _loaded = found;
             return true;
         }
         catch (Exception e) when (IsUnusable(e))
         {
-            fault = e.Message;
+            error = e.Message;
             return false;
         }
     }
@@ -122,5 +122,5 @@ internal sealed class TlsCertificates
         }
     }
 
-    private readonly record struct Pair(string Certificate, string Key, string? Missing = null);
+    private readonly record struct Pair(string Certificate, string Key, string? ReadError = null);
 }

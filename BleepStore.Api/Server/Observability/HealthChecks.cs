@@ -75,7 +75,7 @@ internal sealed class HealthChecks(
         components = [.. components, .. (conditions ?? []).Select(Evaluate)];
         _finishedAt = time.GetTimestamp();
         return new HealthReport(delivery?.HasTargets == true
-            ? [.. components, KeyValuePair.Create("queue", new ComponentHealth(delivery.FindFault(), TimeSpan.Zero) { IsBeside = true })]
+            ? [.. components, KeyValuePair.Create("queue", new ComponentHealth(delivery.FindPauseReason(), TimeSpan.Zero) { IsBeside = true })]
             : [.. components]);
     }
 }

@@ -22,8 +22,8 @@ internal sealed record ObservabilitySettings(
 internal static class ObservabilityServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds <see cref="BesideS3Endpoints"/> and the request observers. The caller must register <c>IMetadataStore</c>, <c>IObjectStorage</c>,
-    /// <c>S3RequestParser</c>, <c>DamageCounts</c>, <c>IntegrityChecks</c>, <c>TimeProvider</c> and logging.
+    /// Adds <see cref="SystemEndpoints"/> and the request observers. The caller must register <c>IMetadataStore</c>, <c>IObjectStorage</c>,
+    /// <c>S3RequestParser</c>, <c>CorruptionCounters</c>, <c>IntegrityChecks</c>, <c>TimeProvider</c> and logging.
     /// </summary>
     /// <param name="isReady">Creates the readiness callback used by <c>/readyz</c>.</param>
     public static IServiceCollection AddObservability(
@@ -41,9 +41,9 @@ internal static class ObservabilityServiceCollectionExtensions
 
         services.AddSingleton<HealthChecks>();
         services.AddSingleton(provider => new HealthEndpoints(provider.GetRequiredService<HealthChecks>(), isReady(provider), settings.HealthCheck));
-        services.AddSingleton(_ => OpenApiDocument.OfAllOperations());
+        services.AddSingleton(_ => OpenApiDocument.ForAllOperations());
         services.AddSingleton<ApiDocumentEndpoints>();
-        services.AddSingleton(provider => new BesideS3Endpoints(
+        services.AddSingleton(provider => new SystemEndpoints(
             provider.GetRequiredService<HealthEndpoints>(),
             provider.GetService<MetricsEndpoint>(),
             provider.GetRequiredService<ApiDocumentEndpoints>(),

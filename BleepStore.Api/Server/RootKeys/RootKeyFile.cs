@@ -33,7 +33,7 @@ internal static class RootKeyFile
 
     /// <summary>Returns the key from the environment or derived from the cluster secret, or null if a key file is used.</summary>
     public static string? FromEnvironment(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
-        => new HostEnvironmentValues { Variables = environment }.WithRootKeyOf(options).Variables.GetValueOrDefault(EnvironmentVariable);
+        => new HostEnvironmentValues { Variables = environment }.WithClusterRootKey(options).Variables.GetValueOrDefault(EnvironmentVariable);
 
     /// <summary>Loads the root key, including the next and previous keys of a rotation. A newly created key is durable before it is returned.</summary>
     /// <param name="path">The key file, <c>encryption.root_key_file</c>.</param>
@@ -51,12 +51,12 @@ internal static class RootKeyFile
         {
             if (Read(path + FormerSuffix) is { } former)
             {
-                existing.Remember(former);
+                existing.AddPrevious(former);
             }
 
             if (Read(path + NextSuffix) is { } next)
             {
-                existing.Succeed(next);
+                existing.RotateTo(next);
             }
 
             if (mayCreate)

@@ -99,7 +99,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
             throw;
         }
 
-        rootKey.Succeed(next);
+        rootKey.RotateTo(next);
     }
 
     private async Task PromoteAsync(string path, CancellationToken cancellationToken)
@@ -116,7 +116,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         for (string? after = null; ;)
         {
             var page = await metadata.ListCredentialsAsync(after, PageSize, cancellationToken);
-            var old = page.Where(row => !rootKey.IsWrappedByIt(row.WrappedSecret.Span)).ToImmutableArray();
+            var old = page.Where(row => !rootKey.IsWrappedByCurrentKey(row.WrappedSecret.Span)).ToImmutableArray();
             count += old.Length;
 
             // Concurrent commands share a commit. A row that has changed in the meantime is skipped.
@@ -136,7 +136,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         var count = 0;
         foreach (var row in await metadata.ListStoreKeysAsync(cancellationToken))
         {
-            if (!rootKey.IsWrappedByIt(row.WrappedKey.Span))
+            if (!rootKey.IsWrappedByCurrentKey(row.WrappedKey.Span))
             {
                 var context = StoreKeys.ContextOf(row.Id);
                 var wrapped = rootKey.Wrap(rootKey.Unwrap(row.WrappedKey.Span, context), context);

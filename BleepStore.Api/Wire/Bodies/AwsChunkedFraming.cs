@@ -87,7 +87,7 @@ internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signature
         VerifyChunk();
         await ReadTrailersAsync(cancellationToken);
         if (_start != _end || await ReceiveAsync(_window, cancellationToken) != 0)
-            throw BodyRejection.LengthDiffers.Exception();
+            throw BodyRejection.LengthMismatch.Exception();
 
         return false;
     }
@@ -100,7 +100,7 @@ internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signature
         Span<byte> sha256 = stackalloc byte[SHA256.HashSizeInBytes];
         _chunkHash!.GetHashAndReset(sha256);
         if (!signatures.VerifyChunk(sha256, _signature))
-            throw BodyRejection.ChunkSignatureDiffers.Exception();
+            throw BodyRejection.ChunkSignatureMismatch.Exception();
     }
 
     private async ValueTask ReadTrailersAsync(CancellationToken cancellationToken)

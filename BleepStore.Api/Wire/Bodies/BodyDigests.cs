@@ -14,7 +14,7 @@ internal sealed record BodyChecksum(ChecksumAlgorithm Algorithm, byte[] Value, b
 /// <summary>Computes a body's digests while streaming and compares them with the expected values at the end.</summary>
 internal sealed class BodyDigests : IDisposable
 {
-    private readonly BodyPromises _promises;
+    private readonly ExpectedDigests _expected;
     private readonly Md5Digest _md5 = new();
     private readonly IncrementalHash? _sha256;
     private readonly RunningChecksum _checksum;
@@ -22,18 +22,18 @@ internal sealed class BodyDigests : IDisposable
     private readonly RunningChecksum? _crc64Nvme;
 
     /// <summary>Initializes the required hash algorithms.</summary>
-    /// <param name="promises">The digests declared by the client.</param>
-    /// <param name="algorithmOfUpload">The algorithm to compute when the client sends none; CRC64NVME when null.</param>
+    /// <param name="expected">The digests declared by the client.</param>
+    /// <param name="uploadAlgorithm">The algorithm to compute when the client sends none; CRC64NVME when null.</param>
     /// <param name="wantsCrc64Nvme">Whether to compute CRC64NVME in addition to the client's algorithm.</param>
-    public BodyDigests(BodyPromises promises, ChecksumAlgorithm? algorithmOfUpload, bool wantsCrc64Nvme)
+    public BodyDigests(ExpectedDigests expected, ChecksumAlgorithm? uploadAlgorithm, bool wantsCrc64Nvme)
     {
-        _promises = promises;
-        _checksum = RunningChecksum.Create(promises.Algorithm ?? algorithmOfUpload ?? ChecksumAlgorithm.Crc64Nvme);
+        _expected = expected;
+        _checksum = RunningChecksum.Create(expected.Algorithm ?? uploadAlgorithm ?? ChecksumAlgorithm.Crc64Nvme);
         _wantsCrc64Nvme = wantsCrc64Nvme;
         _crc64Nvme = wantsCrc64Nvme && _checksum.Algorithm != ChecksumAlgorithm.Crc64Nvme ? RunningChecksum.Create(ChecksumAlgorithm.Crc64Nvme) : null;
 
         // Hash only once when SHA-256 is both the payload hash and the checksum.
-        if (promises.PayloadSha256 is not null && _checksum.Algorithm != ChecksumAlgorithm.Sha256)
+        if (expected.PayloadSha256 is not null && _checksum.Algorithm != ChecksumAlgorithm.Sha256)
             _sha256 = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     }
 
@@ -53,33 +53,33 @@ internal sealed class BodyDigests : IDisposable
     {
         var md5 = _md5.Finish();
         var value = _checksum.Finish();
-        if (_promises.PayloadSha256 is { } promised)
+        if (_expected.PayloadSha256 is { } expectedSha256)
         {
             var sha256 = _sha256?.GetHashAndReset() ?? value;
-            if (!promised.Span.SequenceEqual(sha256))
+            if (!expectedSha256.Span.SequenceEqual(sha256))
             {
-                throw new S3Exception(BodyRejection.PayloadHashDiffers.Error()
-                    .With("ClientComputedContentSHA256", Convert.ToHexStringLower(promised.Span))
+                throw new S3Exception(BodyRejection.PayloadHashMismatch.Error()
+                    .With("ClientComputedContentSHA256", Convert.ToHexStringLower(expectedSha256.Span))
                     .With("S3ComputedContentSHA256", Convert.ToHexStringLower(sha256)));
             }
         }
 
-        if (_promises.ContentMd5 is { } contentMd5 && !contentMd5.AsSpan().SequenceEqual(md5))
+        if (_expected.ContentMd5 is { } contentMd5 && !contentMd5.AsSpan().SequenceEqual(md5))
         {
             // S3 reports the expected digest in hex for objects and in Base64 for parts. The calculated digest is always Base64.
-            throw new S3Exception(BodyRejection.ContentMd5Differs.Error()
-                .With("ExpectedDigest", _promises.IsOfPart ? Convert.ToBase64String(contentMd5) : Convert.ToHexStringLower(contentMd5))
+            throw new S3Exception(BodyRejection.ContentMd5Mismatch.Error()
+                .With("ExpectedDigest", _expected.IsPart ? Convert.ToBase64String(contentMd5) : Convert.ToHexStringLower(contentMd5))
                 .With("CalculatedDigest", Convert.ToBase64String(md5)));
         }
 
-        if (_promises.Algorithm is { } algorithm)
+        if (_expected.Algorithm is { } algorithm)
         {
-            var sent = _promises.Checksum ?? TrailingChecksum(algorithm.Info(), trailer);
+            var sent = _expected.Checksum ?? TrailingChecksum(algorithm.Info(), trailer);
             if (!sent.AsSpan().SequenceEqual(value))
-                throw BodyRejection.ChecksumDiffers.Exception(algorithm.Info().Name);
+                throw BodyRejection.ChecksumMismatch.Exception(algorithm.Info().Name);
         }
 
-        return (md5, new BodyChecksum(_checksum.Algorithm, value, SentByClient: _promises.Algorithm is not null, _wantsCrc64Nvme ? _crc64Nvme?.Finish() ?? value : null));
+        return (md5, new BodyChecksum(_checksum.Algorithm, value, SentByClient: _expected.Algorithm is not null, _wantsCrc64Nvme ? _crc64Nvme?.Finish() ?? value : null));
     }
 
     /// <inheritdoc/>

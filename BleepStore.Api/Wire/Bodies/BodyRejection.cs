@@ -7,23 +7,23 @@ internal enum BodyRejection
 {
     LengthMissing,
     ChunkedWithoutLength,
-    LengthDiffers,
+    LengthMismatch,
     Terminated,
     TooSlow,
-    ChunkSignatureDiffers,
+    ChunkSignatureMismatch,
     TrailerMalformed,
     TrailerUnsupported,
     ContentMd5Invalid,
-    ContentMd5Differs,
-    PayloadHashDiffers,
+    ContentMd5Mismatch,
+    PayloadHashMismatch,
     ChecksumInvalid,
     TrailingChecksumInvalid,
-    ChecksumDiffers,
+    ChecksumMismatch,
     ChecksumsMultiple,
     ChecksumInHeaderAndTrailer,
-    ChecksumAnnouncedNotSent,
-    ChecksumContradictsAnnouncement,
-    ChecksumNotThatOfUpload,
+    DeclaredChecksumMissing,
+    DeclaredAlgorithmMismatch,
+    UploadAlgorithmMismatch,
     IntegrityMissing,
 }
 
@@ -36,29 +36,29 @@ internal static class BodyRejections
     {
         BodyRejection.LengthMissing => S3Errors.MissingContentLength,
         BodyRejection.ChunkedWithoutLength => S3Errors.NotImplemented.With("Header", "Transfer-Encoding"),
-        BodyRejection.LengthDiffers => S3Errors.IncompleteBody,
-        BodyRejection.Terminated => S3Errors.IncompleteBody.Because("The request body terminated unexpectedly"),
+        BodyRejection.LengthMismatch => S3Errors.IncompleteBody,
+        BodyRejection.Terminated => S3Errors.IncompleteBody.WithMessage("The request body terminated unexpectedly"),
         BodyRejection.TooSlow => S3Errors.RequestTimeout,
-        BodyRejection.ChunkSignatureDiffers => S3Errors.SignatureDoesNotMatch,
+        BodyRejection.ChunkSignatureMismatch => S3Errors.SignatureDoesNotMatch,
         BodyRejection.TrailerMalformed => S3Errors.MalformedTrailerError,
         BodyRejection.TrailerUnsupported
-            => S3Errors.InvalidRequest.Because("The value specified in the x-amz-trailer header is not supported"),
-        BodyRejection.ContentMd5Invalid => S3Errors.InvalidDigest.Because("The Content-MD5 you specified was invalid."),
-        BodyRejection.ContentMd5Differs => S3Errors.BadDigest.Because("The Content-MD5 you specified did not match what we received."),
-        BodyRejection.PayloadHashDiffers => S3Errors.XAmzContentSHA256Mismatch,
-        BodyRejection.ChecksumInvalid => S3Errors.InvalidRequest.Because($"Value for {subject} header is invalid."),
-        BodyRejection.TrailingChecksumInvalid => S3Errors.InvalidRequest.Because($"Value for {subject} trailing header is invalid."),
-        BodyRejection.ChecksumDiffers
-            => S3Errors.BadDigest.Because($"The {subject} you specified did not match the calculated checksum."),
-        BodyRejection.ChecksumsMultiple => S3Errors.InvalidRequest.Because(
+            => S3Errors.InvalidRequest.WithMessage("The value specified in the x-amz-trailer header is not supported"),
+        BodyRejection.ContentMd5Invalid => S3Errors.InvalidDigest.WithMessage("The Content-MD5 you specified was invalid."),
+        BodyRejection.ContentMd5Mismatch => S3Errors.BadDigest.WithMessage("The Content-MD5 you specified did not match what we received."),
+        BodyRejection.PayloadHashMismatch => S3Errors.XAmzContentSHA256Mismatch,
+        BodyRejection.ChecksumInvalid => S3Errors.InvalidRequest.WithMessage($"Value for {subject} header is invalid."),
+        BodyRejection.TrailingChecksumInvalid => S3Errors.InvalidRequest.WithMessage($"Value for {subject} trailing header is invalid."),
+        BodyRejection.ChecksumMismatch
+            => S3Errors.BadDigest.WithMessage($"The {subject} you specified did not match the calculated checksum."),
+        BodyRejection.ChecksumsMultiple => S3Errors.InvalidRequest.WithMessage(
             "Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed."),
-        BodyRejection.ChecksumInHeaderAndTrailer => S3Errors.InvalidRequest.Because("Expecting a single x-amz-checksum- header"),
-        BodyRejection.ChecksumAnnouncedNotSent => S3Errors.InvalidRequest.Because(
+        BodyRejection.ChecksumInHeaderAndTrailer => S3Errors.InvalidRequest.WithMessage("Expecting a single x-amz-checksum- header"),
+        BodyRejection.DeclaredChecksumMissing => S3Errors.InvalidRequest.WithMessage(
             "x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or x-amz-trailer headers were found."),
-        BodyRejection.ChecksumContradictsAnnouncement
-            => S3Errors.InvalidRequest.Because("Value for x-amz-sdk-checksum-algorithm header is invalid."),
-        BodyRejection.ChecksumNotThatOfUpload => S3Errors.InvalidRequest.Because($"Checksum Type mismatch occurred, {subject}"),
-        BodyRejection.IntegrityMissing => S3Errors.InvalidRequest.Because(
+        BodyRejection.DeclaredAlgorithmMismatch
+            => S3Errors.InvalidRequest.WithMessage("Value for x-amz-sdk-checksum-algorithm header is invalid."),
+        BodyRejection.UploadAlgorithmMismatch => S3Errors.InvalidRequest.WithMessage($"Checksum Type mismatch occurred, {subject}"),
+        BodyRejection.IntegrityMissing => S3Errors.InvalidRequest.WithMessage(
             "Missing required header for this request: Content-MD5 OR x-amz-checksum-*"),
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "No error for this reason."),
     };

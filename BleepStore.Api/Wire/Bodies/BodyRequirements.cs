@@ -24,16 +24,16 @@ internal sealed record BodyRequirements(long MaxLengthBytes)
     public bool WantsCrc64Nvme { get; init; }
 
     /// <summary>Whether the client must send a checksum using <see cref="Algorithm"/>, as required for composite checksums.</summary>
-    public bool AlgorithmMustBeSent { get; init; }
+    public bool RequiresAlgorithm { get; init; }
 
     /// <summary>True for a part of an upload.</summary>
     public bool IsPart { get; init; }
 
     /// <summary>Whether Content-MD5 or a checksum is required, as for DeleteObjects and bucket configuration.</summary>
-    public bool IntegrityMustBeSent { get; init; }
+    public bool RequiresChecksum { get; init; }
 
     /// <summary>Whether checksum headers describe the object instead of this body, as in CompleteMultipartUpload.</summary>
-    public bool ChecksumHeadersAreOfObject { get; init; }
+    public bool ChecksumHeadersDescribeObject { get; init; }
 
     /// <summary>Creates the requirements for a buffered XML or JSON body.</summary>
     public static BodyRequirements Document(long maxLengthBytes)

@@ -52,6 +52,6 @@ internal sealed class ChunkTrailers(ImmutableArray<string> declared, bool isSign
             throw BodyRejection.TrailerMalformed.Exception();
 
         if (isSigned && !signatures!.VerifyTrailer(SHA256.HashData(Encoding.ASCII.GetBytes(_canonical.ToString())), _signature))
-            throw BodyRejection.ChunkSignatureDiffers.Exception();
+            throw BodyRejection.ChunkSignatureMismatch.Exception();
     }
 }

@@ -11,24 +11,24 @@ internal sealed class RequestBody : IDisposable
     private readonly BodyFraming _framing;
     private readonly BodyDigests _digests;
     private readonly VerifiedStream _content;
-    private readonly long? _announcedBytes;
+    private readonly long? _declaredLength;
 
-    private RequestBody(BodyFraming framing, BodyPromises promises, BodyRequirements requirements)
+    private RequestBody(BodyFraming framing, ExpectedDigests expected, BodyRequirements requirements)
     {
         _framing = framing;
-        _digests = new BodyDigests(promises, requirements.Algorithm, requirements.WantsCrc64Nvme);
-        _content = new VerifiedStream(framing, _digests, promises.LengthBytes, requirements);
-        _announcedBytes = promises.LengthBytes;
+        _digests = new BodyDigests(expected, requirements.Algorithm, requirements.WantsCrc64Nvme);
+        _content = new VerifiedStream(framing, _digests, expected.LengthBytes, requirements);
+        _declaredLength = expected.LengthBytes;
     }
 
     /// <summary>The verified bytes. Asynchronous reads only, one at a time.</summary>
     public Stream Content => _content;
 
     /// <summary>The declared decoded length or, if none was declared, the number of bytes read so far.</summary>
-    public long LengthBytes => _announcedBytes ?? _content.Count;
+    public long LengthBytes => _declaredLength ?? _content.Count;
 
     /// <summary>The declared decoded length, or null if unknown, as for a form upload.</summary>
-    public long? AnnouncedBytes => _announcedBytes;
+    public long? DeclaredLength => _declaredLength;
 
     /// <summary>True once the entire body has been read and verified.</summary>
     public bool IsVerified => _content.Result is not null;
@@ -46,8 +46,8 @@ internal sealed class RequestBody : IDisposable
     /// <exception cref="S3Exception">The headers are invalid or do not meet the requirements.</exception>
     public static RequestBody Open(IncomingRequest request, PayloadMode payload, BodyRequirements requirements)
     {
-        var promises = BodyPromises.Read(request, payload, requirements);
-        return new RequestBody(Unframe(request.Body, payload, promises), promises, requirements);
+        var expected = ExpectedDigests.Read(request, payload, requirements);
+        return new RequestBody(CreateFraming(request.Body, payload, expected), expected, requirements);
     }
 
     /// <summary>Buffers and verifies the entire body. Use this only for documents; stream object data from <see cref="Content"/>.</summary>
@@ -55,18 +55,18 @@ internal sealed class RequestBody : IDisposable
     public async ValueTask<byte[]> ReadAllAsync(CancellationToken cancellationToken)
     {
         // Preallocate at most 64 KiB, because the declared length is untrusted.
-        var bytes = new byte[(int)Math.Min(_announcedBytes ?? 4 * 1024, 64 * 1024)];
+        var bytes = new byte[(int)Math.Min(_declaredLength ?? 4 * 1024, 64 * 1024)];
         var length = 0;
         while (true)
         {
             // After the declared length, use a scratch byte for the final read instead of growing the buffer.
-            var free = length == _announcedBytes ? new byte[1] : bytes.AsMemory(length);
+            var free = length == _declaredLength ? new byte[1] : bytes.AsMemory(length);
             var count = await _content.ReadAsync(free, cancellationToken);
             if (count == 0)
                 break;
 
             length += count;
-            if (length == bytes.Length && length != _announcedBytes)
+            if (length == bytes.Length && length != _declaredLength)
                 Array.Resize(ref bytes, checked(bytes.Length * 2));
         }
 
@@ -82,12 +82,12 @@ internal sealed class RequestBody : IDisposable
         _framing.Dispose();
     }
 
-    private static BodyFraming Unframe(Stream source, PayloadMode payload, BodyPromises promises) => payload switch
+    private static BodyFraming CreateFraming(Stream source, PayloadMode payload, ExpectedDigests expected) => payload switch
     {
         PayloadMode.StreamingSigned signed => new AwsChunkedFraming(
-            source, signed.Signatures, new ChunkTrailers(promises.Trailers, isSigned: signed.HasTrailer)),
+            source, signed.Signatures, new ChunkTrailers(expected.Trailers, isSigned: signed.HasTrailer)),
         PayloadMode.StreamingUnsignedTrailer => new AwsChunkedFraming(
-            source, signatures: null, new ChunkTrailers(promises.Trailers, isSigned: false)),
+            source, signatures: null, new ChunkTrailers(expected.Trailers, isSigned: false)),
         PayloadMode.SignedHash or PayloadMode.Unsigned => new PlainFraming(source),
         _ => throw new ArgumentOutOfRangeException(nameof(payload), payload, "Unknown payload mode."),
     };

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Wire.Bodies;
 /// Counts and hashes a body in the caller's buffer. If the length or a digest does not match, the final read throws instead of returning 0, and so
 /// does every later read.
 /// </summary>
-internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, long? lengthBytes, BodyRequirements requirements) : ForwardStream
+internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, long? lengthBytes, BodyRequirements requirements) : ReadOnlyStream
 {
     private bool _failed;
 
@@ -42,13 +42,13 @@ internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, l
         Count += count;
         if (count > 0)
         {
-            RefuseExcess();
+            ThrowIfTooLong();
             await digests.AppendAsync(buffer[..count]);
         }
         else
         {
-            if (lengthBytes is { } announced && announced != Count)
-                throw BodyRejection.LengthDiffers.Exception();
+            if (lengthBytes is { } declared && declared != Count)
+                throw BodyRejection.LengthMismatch.Exception();
 
             if (Count < requirements.MinLengthBytes)
             {
@@ -64,10 +64,10 @@ internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, l
         return count;
     }
 
-    private void RefuseExcess()
+    private void ThrowIfTooLong()
     {
         if (Count > lengthBytes)
-            throw BodyRejection.LengthDiffers.Exception();
+            throw BodyRejection.LengthMismatch.Exception();
 
         if (Count > requirements.MaxLengthBytes)
             throw new S3Exception(requirements.TooLarge);

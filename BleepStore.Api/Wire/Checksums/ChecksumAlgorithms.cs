@@ -54,7 +54,7 @@ internal static class ChecksumAlgorithms
                 return info.Algorithm;
         }
 
-        throw new S3Exception(S3Errors.InvalidRequest.Because(
+        throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
             "Checksum algorithm provided is unsupported. Please try again with any of the valid types: "
             + $"[{string.Join(", ", All.Select(i => i.Name))}]"));
     }
@@ -73,7 +73,7 @@ internal static class ChecksumAlgorithms
         }
 
         return OtherHeaders.Contains(headerName, StringComparer.OrdinalIgnoreCase) ? null
-            : throw new S3Exception(S3Errors.InvalidRequest.Because("The algorithm type you specified in x-amz-checksum- header is invalid."));
+            : throw new S3Exception(S3Errors.InvalidRequest.WithMessage("The algorithm type you specified in x-amz-checksum- header is invalid."));
     }
 
     /// <summary>Determines the checksum type for CreateMultipartUpload.</summary>
@@ -89,7 +89,7 @@ internal static class ChecksumAlgorithms
         if (type == ChecksumType.Composite ? info.CanBeComposite : info.CanBeFullObject)
             return type;
 
-        throw new S3Exception(S3Errors.InvalidRequest.Because(
+        throw new S3Exception(S3Errors.InvalidRequest.WithMessage(
             $"The {type.Name()} checksum type cannot be used with the {info.Name.ToLowerInvariant()} checksum algorithm."));
     }
 
@@ -99,7 +99,7 @@ internal static class ChecksumAlgorithms
     {
         "FULL_OBJECT" => ChecksumType.FullObject,
         "COMPOSITE" => ChecksumType.Composite,
-        _ => throw new S3Exception(S3Errors.InvalidRequest.Because("Value for x-amz-checksum-type header is invalid.")),
+        _ => throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Value for x-amz-checksum-type header is invalid.")),
     };
 
     /// <summary>As in <c>x-amz-checksum-type</c> and XML.</summary>

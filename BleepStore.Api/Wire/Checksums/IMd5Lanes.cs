@@ -11,7 +11,7 @@ internal interface IMd5Lanes<TSelf>
     static abstract int Count { get; }
 
     /// <summary>The minimum number of messages for which SIMD is faster than sequential hashing.</summary>
-    static abstract int LeastWorthwhile { get; }
+    static abstract int MinBatchSize { get; }
 
     /// <summary>Broadcasts a value to all lanes.</summary>
     static abstract TSelf Create(uint value);

@@ -6,12 +6,12 @@ using System.Threading.Tasks.Sources;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>An incremental MD5 (RFC 1321) that can batch large buffers with other digests for SIMD hashing. Not thread-safe.</summary>
-internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposable
+internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposable
 {
     public const int LengthBytes = 16;
 
     /// <summary>Smaller buffers are hashed immediately because batching would cost more than it saves.</summary>
-    private const int LeastShared = 16 * 1024;
+    private const int MinBatchedBytes = 16 * 1024;
 
     private readonly uint[] _state = Md5Rounds.InitialState.ToArray();
     private Block _tail;
@@ -22,7 +22,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
 
     /// <summary>Creates a digest that uses the process-wide batcher.</summary>
     public Md5Digest()
-        : this(Md5Batches.Shared)
+        : this(Md5Batcher.Shared)
     {
     }
 
@@ -49,28 +49,28 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
     {
         data = data[FillBlock(data)..];
         Hash(data);
-        KeepRest(data);
+        SaveTail(data);
     }
 
     /// <summary>Hashes data, possibly in a batch. The buffer must not change until the task completes.</summary>
     public ValueTask AppendAsync(ReadOnlyMemory<byte> data)
     {
-        if (data.Length < LeastShared)
+        if (data.Length < MinBatchedBytes)
         {
             Append(data.Span);
             return ValueTask.CompletedTask;
         }
 
         Begin();
-        if (!batches.IsWorthWaiting())
+        if (!batches.ShouldBatch())
         {
             Append(data.Span);
             return ValueTask.CompletedTask;
         }
 
         data = data[FillBlock(data.Span)..];
-        Wait(data);
-        KeepRest(data.Span);
+        PinBlocks(data);
+        SaveTail(data.Span);
         batches.Add(this);
         return new ValueTask(this, _hashed.Version);
     }
@@ -120,7 +120,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
     }
 
     /// <summary>Hashes the remaining blocks without SIMD.</summary>
-    public unsafe void HashAlone()
+    public unsafe void HashScalar()
     {
         var next = Next;
         Md5Rounds.Run<OneLane>(_state, &next, Blocks);
@@ -174,7 +174,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
         }
     }
 
-    private unsafe void Wait(ReadOnlyMemory<byte> data)
+    private unsafe void PinBlocks(ReadOnlyMemory<byte> data)
     {
         _pin = data.Pin();
         Next = (byte*)_pin.Pointer;
@@ -182,7 +182,7 @@ internal sealed class Md5Digest(Md5Batches batches) : IValueTaskSource, IDisposa
     }
 
     // If an earlier partial block is still incomplete, FillBlock consumed all the data, so nothing is overwritten.
-    private void KeepRest(ReadOnlySpan<byte> data)
+    private void SaveTail(ReadOnlySpan<byte> data)
     {
         data[(data.Length - (data.Length % Md5Rounds.BlockBytes))..].CopyTo(_tail);
         _length += data.Length;

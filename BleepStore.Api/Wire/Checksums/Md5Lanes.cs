@@ -16,7 +16,7 @@ internal readonly struct OneLane(uint value) : IMd5Lanes<OneLane>
     public static int Count => 1;
 
     /// <inheritdoc/>
-    public static int LeastWorthwhile => 1;
+    public static int MinBatchSize => 1;
 
     /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -57,7 +57,7 @@ internal readonly struct EightLanes(Vector256<uint> value) : IMd5Lanes<EightLane
     public static int Count => 8;
 
     /// <inheritdoc/>
-    public static int LeastWorthwhile => 3;
+    public static int MinBatchSize => 3;
 
     /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -114,7 +114,7 @@ internal readonly struct SixteenLanes(Vector512<uint> value) : IMd5Lanes<Sixteen
     public static int Count => 16;
 
     /// <inheritdoc/>
-    public static int LeastWorthwhile => 2;
+    public static int MinBatchSize => 2;
 
     /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -7,9 +7,9 @@ namespace BleepStore.Api.Wire.Protocol;
 internal static class BucketName
 {
     private static readonly SearchValues<char> Allowed = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789.-");
-    private static readonly SearchValues<char> OnceAllowed = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-");
-    private static readonly string[] ReservedStarts = ["xn--", "sthree-", "amzn-s3-demo-"];
-    private static readonly string[] ReservedEnds = ["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"];
+    private static readonly SearchValues<char> LegacyAllowed = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-");
+    private static readonly string[] ReservedPrefixes = ["xn--", "sthree-", "amzn-s3-demo-"];
+    private static readonly string[] ReservedSuffixes = ["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"];
 
     /// <summary>Returns true if the name is valid for a new bucket.</summary>
     public static bool IsValid(string name)
@@ -21,13 +21,13 @@ internal static class BucketName
             && !name.Contains(".-", StringComparison.Ordinal)
             && !name.Contains("-.", StringComparison.Ordinal)
             && !IsAddress(name)
-            && !ReservedStarts.Any(start => name.StartsWith(start, StringComparison.Ordinal))
-            && !ReservedEnds.Any(end => name.EndsWith(end, StringComparison.Ordinal));
+            && !ReservedPrefixes.Any(start => name.StartsWith(start, StringComparison.Ordinal))
+            && !ReservedSuffixes.Any(end => name.EndsWith(end, StringComparison.Ordinal));
 
     public static string ToArn(string name) => "arn:aws:s3:::" + name;
 
     /// <summary>Returns true if the name is valid under current or legacy AWS rules. Such names yield NoSuchBucket instead of InvalidBucketName.</summary>
-    public static bool CouldExist(string name) => name.Length is >= 3 and <= 255 && !name.AsSpan().ContainsAnyExcept(OnceAllowed) && !IsAddress(name);
+    public static bool CouldExist(string name) => name.Length is >= 3 and <= 255 && !name.AsSpan().ContainsAnyExcept(LegacyAllowed) && !IsAddress(name);
 
     private static bool IsAddress(string name) => name.Count(c => c == '.') == 3 && IPAddress.TryParse(name, out _);
 }

@@ -46,19 +46,19 @@ internal static class EncodedWords
     /// </summary>
     public static string Encode(string value)
     {
-        var others = value.Count(IsOther);
-        if (others == 0 && !value.AsSpan().ContainsAny('\r', '\n') && Decode(value) == value)
+        var encodedCount = value.Count(NeedsEncoding);
+        if (encodedCount == 0 && !value.AsSpan().ContainsAny('\r', '\n') && Decode(value) == value)
         {
             return value;
         }
 
         var words = new StringBuilder();
-        AddWords(words, value, isQuoted: value.Length - others > others);
+        AddWords(words, value, isQuoted: value.Length - encodedCount > encodedCount);
         return words.ToString();
     }
 
     // Line breaks must be encoded, but count as ASCII when choosing between Q and Base64.
-    private static bool IsOther(char c) => c >= '\u007F' || (c < ' ' && c is not ('\t' or '\r' or '\n'));
+    private static bool NeedsEncoding(char c) => c >= '\u007F' || (c < ' ' && c is not ('\t' or '\r' or '\n'));
 
     private static void AddWords(StringBuilder words, ReadOnlySpan<char> text, bool isQuoted)
     {

@@ -3,5 +3,5 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Wire.Protocol;
 
 /// <summary>Marks a request whose client address, scheme and host came from a trusted proxy.</summary>
-/// <param name="OtherHosts">Alternate host values that the client may have signed.</param>
-internal sealed record ForwardedFeature(ImmutableArray<string> OtherHosts);
+/// <param name="AlternateHosts">Alternate host values that the client may have signed.</param>
+internal sealed record ForwardedFeature(ImmutableArray<string> AlternateHosts);

@@ -19,13 +19,13 @@ internal sealed record IncomingRequest
     public required IHeaderDictionary Headers { get; init; }
 
     /// <summary>The names of headers promoted from a presigned URL's query.</summary>
-    public IReadOnlySet<string> HeadersOfLink { get; init; } = FrozenSet<string>.Empty;
+    public IReadOnlySet<string> PromotedHeaders { get; init; } = FrozenSet<string>.Empty;
 
     /// <summary>The requested host and port, from the Host header, HTTP/2 <c>:authority</c> or a trusted proxy.</summary>
     public required string Host { get; init; }
 
     /// <summary>Alternate host values that the client may have signed before a proxy rewrote the header.</summary>
-    public ImmutableArray<string> OtherHosts { get; init; } = [];
+    public ImmutableArray<string> AlternateHosts { get; init; } = [];
 
     /// <summary>The client address after resolving trusted proxies, or null if unknown.</summary>
     public IPAddress? RemoteAddress { get; init; }

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Wire.Protocol;
 internal sealed record QueryError(int Status, string Code, string Message)
 {
     /// <summary>Returns a copy with a more specific message.</summary>
-    public QueryError Because(string message) => this with { Message = message };
+    public QueryError WithMessage(string message) => this with { Message = message };
 }
 
 /// <summary>The IAM and STS errors. See https://docs.aws.amazon.com/IAM/latest/APIReference/CommonErrors.html and each action's reference page.</summary>

@@ -13,5 +13,5 @@ internal sealed record QueryService(string Name, string Version, string Namespac
     public static QueryService? Find(string name) => name == Iam.Name ? Iam : name == Sts.Name ? Sts : null;
 
     /// <summary>Finds a service by API version. Returns null if it is unsupported.</summary>
-    public static QueryService? OfVersion(string? version) => version == Iam.Version ? Iam : version == Sts.Version ? Sts : null;
+    public static QueryService? FindByVersion(string? version) => version == Iam.Version ? Iam : version == Sts.Version ? Sts : null;
 }

@@ -13,7 +13,7 @@ internal sealed record S3Error(int Status, string Code, string Message)
     public S3Error With(string element, string value) => this with { Details = Details.Add(new(element, value)) };
 
     /// <summary>Returns a copy with a more specific message.</summary>
-    public S3Error Because(string message) => this with { Message = message };
+    public S3Error WithMessage(string message) => this with { Message = message };
 }
 
 /// <summary>Aborts a request with an <see cref="S3Error"/> response.</summary>

@@ -93,5 +93,5 @@ internal static class S3Errors
         => Argument(name, message).With("ArgumentValue", value ?? "");
 
     /// <summary>Creates an InvalidArgument error that has no <c>ArgumentValue</c> element.</summary>
-    public static S3Error Argument(string name, string message) => InvalidArgument.Because(message).With("ArgumentName", name);
+    public static S3Error Argument(string name, string message) => InvalidArgument.WithMessage(message).With("ArgumentName", name);
 }

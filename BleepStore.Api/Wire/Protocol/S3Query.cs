@@ -26,7 +26,7 @@ internal sealed class S3Query(ImmutableArray<QueryParameter> parameters)
     public ImmutableArray<QueryParameter> Parameters { get; } = parameters;
 
     /// <summary>The same query with <c>+</c> parsed as a literal plus, or null if it contains no plus sign.</summary>
-    public S3Query? WithPlainPlus { get; private init; }
+    public S3Query? WithLiteralPlus { get; private init; }
 
     /// <summary>The value of the first parameter of that name; null when absent.</summary>
     public string? this[string name]
@@ -57,7 +57,7 @@ internal sealed class S3Query(ImmutableArray<QueryParameter> parameters)
         }
 
         var query = Parse(text, plusIsSpace: true);
-        return text.Contains('+') ? new S3Query(query.Parameters) { WithPlainPlus = Parse(text, plusIsSpace: false) } : query;
+        return text.Contains('+') ? new S3Query(query.Parameters) { WithLiteralPlus = Parse(text, plusIsSpace: false) } : query;
     }
 
     private static S3Query Parse(ReadOnlySpan<char> text, bool plusIsSpace)

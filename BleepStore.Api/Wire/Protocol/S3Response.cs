@@ -8,7 +8,7 @@ namespace BleepStore.Api.Wire.Protocol;
 /// <summary>A handler's response, which <see cref="S3ResponseWriter"/> sends.</summary>
 internal sealed class S3Response
 {
-    private const int UsualHeaders = 8;
+    private const int InitialHeaderCapacity = 8;
 
     private List<KeyValuePair<string, string>>? _headers;
 
@@ -32,11 +32,11 @@ internal sealed class S3Response
     /// <summary>Length of <see cref="Content"/> in bytes; for HEAD the length a GET would have.</summary>
     public long? ContentLength { get; private init; }
 
-    /// <summary>The data that must stay pinned until <see cref="Content"/> or <see cref="Late"/> has finished reading it.</summary>
+    /// <summary>The data that must stay pinned until <see cref="Content"/> or <see cref="Deferred"/> has finished reading it.</summary>
     public HeldContent Reads { get; private init; } = HeldContent.None;
 
     /// <summary>A deferred response. The writer keeps the connection alive until it completes.</summary>
-    public Task<S3Response>? Late { get; private init; }
+    public Task<S3Response>? Deferred { get; private init; }
 
     public static S3Response Ok() => new(200);
 
@@ -50,42 +50,42 @@ internal sealed class S3Response
 
     public static S3Response Redirect(int status) => new(status);
 
-    public static S3Response Refuse(S3Error error) => new(error.Status) { Error = error };
+    public static S3Response FromError(S3Error error) => new(error.Status) { Error = error };
 
     /// <summary>Creates an XML response. It is rendered immediately so that a slow client does not keep the source records in memory.</summary>
-    public static S3Response OfXml(Action<S3XmlWriter> write) => new(200) { Document = Render(write) };
+    public static S3Response FromXml(Action<S3XmlWriter> write) => new(200) { Document = Render(write) };
 
     /// <summary>Sends <paramref name="length"/> bytes; <paramref name="content"/> is null for HEAD.</summary>
     /// <param name="reads">The stored data that <paramref name="content"/> reads.</param>
-    public static S3Response OfContent(int status, Stream? content, long length, HeldContent reads)
+    public static S3Response FromContent(int status, Stream? content, long length, HeldContent reads)
         => new(status) { Content = content, ContentLength = length, Reads = reads };
 
     /// <summary>Creates a deferred response. As on AWS, an error after keep-alive output has started is returned in a 200 body.</summary>
     /// <param name="reads">The stored data to pin until the response completes.</param>
-    public static S3Response OfLate(Task<S3Response> late, HeldContent reads) => new(200) { Late = late, Reads = reads };
+    public static S3Response FromDeferred(Task<S3Response> deferred, HeldContent reads) => new(200) { Deferred = deferred, Reads = reads };
 
     /// <summary>Adds a header unless its value is null or empty.</summary>
-    public S3Response With(string name, string? value) => string.IsNullOrEmpty(value) ? this : WithEmptyToo(name, value);
+    public S3Response With(string name, string? value) => string.IsNullOrEmpty(value) ? this : WithAllowEmpty(name, value);
 
     /// <summary>Adds a header even if its value is empty, as user metadata can be.</summary>
-    public S3Response WithEmptyToo(string name, string value)
+    public S3Response WithAllowEmpty(string name, string value)
     {
-        (_headers ??= new(UsualHeaders)).Add(new(name, value));
+        (_headers ??= new(InitialHeaderCapacity)).Add(new(name, value));
         return this;
     }
 
     /// <summary>Copies the headers from another response.</summary>
-    public S3Response WithAll(S3Response other)
+    public S3Response WithHeadersFrom(S3Response other)
     {
         foreach (var (name, value) in other.Headers)
         {
-            WithEmptyToo(name, value);
+            WithAllowEmpty(name, value);
         }
 
         return this;
     }
 
-    public static implicit operator S3Response(S3Error error) => Refuse(error);
+    public static implicit operator S3Response(S3Error error) => FromError(error);
 
     private static S3XmlWriter Render(Action<S3XmlWriter> write)
     {

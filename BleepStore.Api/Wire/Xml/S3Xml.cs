@@ -6,7 +6,7 @@ internal static class S3Xml
     public const string Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
 
     /// <summary>The namespace used in some AWS examples, such as PutBucketLogging. Accepted but never written.</summary>
-    public const string NamespaceOfExamples = "http://doc.s3.amazonaws.com/2006-03-01";
+    public const string DocumentationNamespace = "http://doc.s3.amazonaws.com/2006-03-01";
     public const string SchemaInstance = "http://www.w3.org/2001/XMLSchema-instance";
 
     /// <summary>Quotes an ETag for a header or XML element.</summary>

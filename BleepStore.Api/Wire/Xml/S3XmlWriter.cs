@@ -10,11 +10,11 @@ namespace BleepStore.Api.Wire.Xml;
 /// </summary>
 internal sealed class S3XmlWriter : IDisposable
 {
-    private const int FirstPieceBytes = 4 * 1024;
-    private const int PieceBytes = 32 * 1024;
+    private const int FirstChunkBytes = 4 * 1024;
+    private const int ChunkBytes = 32 * 1024;
 
-    private const int LongestNumber = 20;
-    private const int LongestTime = 33;
+    private const int MaxNumberLength = 20;
+    private const int MaxTimeLength = 33;
 
     // Characters that need escaping. Like AWS, this writes character references even for characters that XML 1.0 forbids.
     private static readonly SearchValues<char> Special = SearchValues.Create(
@@ -27,21 +27,21 @@ internal sealed class S3XmlWriter : IDisposable
     private int _length;
     private bool _isTagUnclosed;
 
-    public S3XmlWriter() => _buffer = Rent(FirstPieceBytes);
+    public S3XmlWriter() => _buffer = Rent(FirstChunkBytes);
 
     public static ReadOnlySpan<byte> Declaration => "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"u8;
 
     /// <summary>The number of bytes written.</summary>
-    public int Length => _full.Sum(piece => piece.Length) + _length;
+    public int Length => _full.Sum(chunk => chunk.Length) + _length;
 
     public byte[] ToArray()
     {
         var bytes = new byte[Length];
         var position = 0;
-        foreach (var piece in _full)
+        foreach (var chunk in _full)
         {
-            piece.Span.CopyTo(bytes.AsSpan(position));
-            position += piece.Length;
+            chunk.Span.CopyTo(bytes.AsSpan(position));
+            position += chunk.Length;
         }
 
         _buffer.AsSpan(0, _length).CopyTo(bytes.AsSpan(position));
@@ -50,9 +50,9 @@ internal sealed class S3XmlWriter : IDisposable
 
     public void WriteTo(IBufferWriter<byte> output)
     {
-        foreach (var piece in _full)
+        foreach (var chunk in _full)
         {
-            output.Write(piece.Span);
+            output.Write(chunk.Span);
         }
 
         output.Write(_buffer.AsSpan(0, _length));
@@ -128,7 +128,7 @@ internal sealed class S3XmlWriter : IDisposable
     public void Element(string name, long value)
     {
         var tag = StartElement(name);
-        Reserve(LongestNumber);
+        Reserve(MaxNumberLength);
         value.TryFormat(_buffer.AsSpan(_length), out var written, default, CultureInfo.InvariantCulture);
         _length += written;
         EndElement(tag);
@@ -140,7 +140,7 @@ internal sealed class S3XmlWriter : IDisposable
     public void Element(string name, DateTimeOffset value)
     {
         var tag = StartElement(name);
-        Reserve(LongestTime);
+        Reserve(MaxTimeLength);
         value.UtcDateTime.TryFormat(_buffer.AsSpan(_length), out _, "O", CultureInfo.InvariantCulture);
         _length += "2013-05-24T00:00:00".Length;
         Append(".000Z"u8);
@@ -177,7 +177,7 @@ internal sealed class S3XmlWriter : IDisposable
 
     public void Dispose()
     {
-        _rented.ForEach(piece => ArrayPool<byte>.Shared.Return(piece));
+        _rented.ForEach(chunk => ArrayPool<byte>.Shared.Return(chunk));
         _rented.Clear();
         _full.Clear();
         _buffer = [];
@@ -264,14 +264,14 @@ internal sealed class S3XmlWriter : IDisposable
         }
 
         _full.Add(_buffer.AsMemory(0, _length));
-        _buffer = Rent(Math.Max(PieceBytes, count));
+        _buffer = Rent(Math.Max(ChunkBytes, count));
         _length = 0;
     }
 
     private byte[] Rent(int count)
     {
-        var piece = ArrayPool<byte>.Shared.Rent(count);
-        _rented.Add(piece);
-        return piece;
+        var chunk = ArrayPool<byte>.Shared.Rent(count);
+        _rented.Add(chunk);
+        return chunk;
     }
 }

@@ -48,12 +48,12 @@ internal static class Tags
 
     /// <summary>Reads a bucket's <c>Tagging</c> document, which may hold more tags than an object's.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
-    public static ImmutableArray<KeyValuePair<string, string>> OfBucket(XmlNode document)
+    public static ImmutableArray<KeyValuePair<string, string>> FromBucketXml(XmlNode document)
         => CheckBucket(ReadSet(document));
 
     /// <summary>Parses the tags in a CreateBucket request, which have no <c>TagSet</c> wrapper.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
-    public static ImmutableArray<KeyValuePair<string, string>> OfNewBucket(XmlNode element) => CheckBucket(Read(element));
+    public static ImmutableArray<KeyValuePair<string, string>> FromCreateBucketXml(XmlNode element) => CheckBucket(Read(element));
 
     public static void Write(S3XmlWriter writer, ImmutableArray<KeyValuePair<string, string>> tags)
     {
@@ -89,12 +89,12 @@ internal static class Tags
     private static ImmutableArray<KeyValuePair<string, string>> CheckObject(ImmutableArray<KeyValuePair<string, string>> tags)
         => tags.Length <= S3Limits.MaxTags
             ? Check(tags)
-            : throw new S3Exception(S3Errors.BadRequest.Because("Object tags cannot be greater than 10"));
+            : throw new S3Exception(S3Errors.BadRequest.WithMessage("Object tags cannot be greater than 10"));
 
     private static ImmutableArray<KeyValuePair<string, string>> CheckBucket(ImmutableArray<KeyValuePair<string, string>> tags)
         => tags.Length <= S3Limits.MaxBucketTags
             ? Check(tags, "System tags cannot be added/updated by requester")
-            : throw new S3Exception(S3Errors.BadRequest.Because("Bucket tag count cannot be greater than 50"));
+            : throw new S3Exception(S3Errors.BadRequest.WithMessage("Bucket tag count cannot be greater than 50"));
 
     private static S3Error Malformed(string header) => S3Errors.Argument(
         "x-amz-tagging",
@@ -109,22 +109,22 @@ internal static class Tags
         {
             if (key.StartsWith("aws:", StringComparison.OrdinalIgnoreCase))
             {
-                throw new S3Exception(S3Errors.InvalidTag.Because(systemTag).With("TagKey", key));
+                throw new S3Exception(S3Errors.InvalidTag.WithMessage(systemTag).With("TagKey", key));
             }
 
             if (key.Length is 0 or > S3Limits.MaxTagKeyLength || !IsAllowed(key))
             {
-                throw new S3Exception(S3Errors.InvalidTag.Because("The TagKey you have provided is invalid").With("TagKey", key));
+                throw new S3Exception(S3Errors.InvalidTag.WithMessage("The TagKey you have provided is invalid").With("TagKey", key));
             }
 
             if (value.Length > S3Limits.MaxTagValueLength || !IsAllowed(value))
             {
-                throw new S3Exception(S3Errors.InvalidTag.Because("The TagValue you have provided is invalid").With("TagKey", key).With("TagValue", value));
+                throw new S3Exception(S3Errors.InvalidTag.WithMessage("The TagValue you have provided is invalid").With("TagKey", key).With("TagValue", value));
             }
 
             if (!keys.Add(key))
             {
-                throw new S3Exception(S3Errors.InvalidTag.Because("Cannot provide multiple Tags with the same key").With("TagKey", key));
+                throw new S3Exception(S3Errors.InvalidTag.WithMessage("Cannot provide multiple Tags with the same key").With("TagKey", key));
             }
         }
 

@@ -38,8 +38,8 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
         try
         {
             // Decoded here, so that no declaration or byte order mark can choose another encoding.
-            var text = StrictUtf8.GetString(WithoutMark(document.Span));
-            RefuseLongTags(text);
+            var text = StrictUtf8.GetString(StripBom(document.Span));
+            RejectLongTags(text);
             using var source = new StringReader(text);
             using var reader = XmlReader.Create(source, Settings);
             reader.MoveToContent();
@@ -98,7 +98,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
 
     private static XmlNode Read(XmlReader reader, int depth)
     {
-        if (depth > S3Limits.MaxXmlDepth || reader.NodeType != XmlNodeType.Element || reader.NamespaceURI is not ("" or S3Xml.Namespace or S3Xml.NamespaceOfExamples))
+        if (depth > S3Limits.MaxXmlDepth || reader.NodeType != XmlNodeType.Element || reader.NamespaceURI is not ("" or S3Xml.Namespace or S3Xml.DocumentationNamespace))
         {
             throw new S3Exception(S3Errors.MalformedXML);
         }
@@ -140,10 +140,10 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
         return new XmlNode(name, children.Count > 0 && string.IsNullOrWhiteSpace(text) ? "" : text, children.DrainToImmutable(), type);
     }
 
-    private static ReadOnlySpan<byte> WithoutMark(ReadOnlySpan<byte> document) => document.StartsWith("\uFEFF"u8) ? document[3..] : document;
+    private static ReadOnlySpan<byte> StripBom(ReadOnlySpan<byte> document) => document.StartsWith("\uFEFF"u8) ? document[3..] : document;
 
     /// <summary>Limits tag length before parsing, because XmlReader buffers all of a tag's attributes at about 100 bytes each.</summary>
-    private static void RefuseLongTags(ReadOnlySpan<char> text)
+    private static void RejectLongTags(ReadOnlySpan<char> text)
     {
         while (text.IndexOf('<') is var start and >= 0)
         {

@@ -10,7 +10,7 @@ internal static class XmlValues
     public static S3Exception Malformed() => new(S3Errors.MalformedXML);
 
     /// <summary>Creates the error for an invalid value.</summary>
-    public static S3Exception Invalid(string message) => new(S3Errors.InvalidRequest.Because(message));
+    public static S3Exception Invalid(string message) => new(S3Errors.InvalidRequest.WithMessage(message));
 
     /// <summary>Returns the children with the given name, in order.</summary>
     public static IEnumerable<XmlNode> All(this XmlNode node, string name) => node.Children.Where(child => child.Name == name);
@@ -19,14 +19,14 @@ internal static class XmlValues
     public static ImmutableArray<string> Texts(this XmlNode node, string name) => [.. node.All(name).Select(child => child.Text.Trim())];
 
     /// <summary>The trimmed text of a child; null when absent.</summary>
-    public static string? Word(this XmlNode node, string name) => node.ChildText(name)?.Trim();
+    public static string? TrimmedText(this XmlNode node, string name) => node.ChildText(name)?.Trim();
 
     /// <summary>Reads a value that must be one of <paramref name="words"/>. Returns null if absent.</summary>
     public static string? OneOf(this XmlNode node, string name, params ReadOnlySpan<string> words)
-        => node.Word(name) is not { } word ? null : words.Contains(word) ? word : throw Malformed();
+        => node.TrimmedText(name) is not { } word ? null : words.Contains(word) ? word : throw Malformed();
 
     /// <summary>True or false; null when absent.</summary>
-    public static bool? Flag(this XmlNode node, string name) => node.Word(name) switch
+    public static bool? Flag(this XmlNode node, string name) => node.TrimmedText(name) switch
     {
         null => null,
         "true" or "TRUE" or "True" or "1" => true,
@@ -37,7 +37,7 @@ internal static class XmlValues
     /// <summary>A whole number, which may be negative; null when absent.</summary>
     public static long? Number(this XmlNode node, string name)
     {
-        if (node.Word(name) is not { } word)
+        if (node.TrimmedText(name) is not { } word)
         {
             return null;
         }
@@ -53,5 +53,5 @@ internal static class XmlValues
     public static int? Positive(this XmlNode node, string name, string action)
         => node.Number(name) is not { } number ? null
             : number is >= 1 and <= int.MaxValue ? (int)number
-            : throw new S3Exception(S3Errors.InvalidArgument.Because($"'{name}' for {action} action must be a positive integer"));
+            : throw new S3Exception(S3Errors.InvalidArgument.WithMessage($"'{name}' for {action} action must be a positive integer"));
 }

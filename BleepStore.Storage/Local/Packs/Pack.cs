@@ -6,17 +6,17 @@ namespace BleepStore.Storage.Local.Packs;
 internal sealed class Pack
 {
     private readonly PackDirectory _directory;
-    private readonly GroupWork<PackDeletion> _deletions;
-    private readonly Lock _opening = new();
+    private readonly BatchWorker<PackDeletion> _deletions;
+    private readonly Lock _openLock = new();
     private PackFile? _current;
-    private bool _isGone;
+    private bool _isDeleted;
 
     /// <summary>Creates an instance for an existing pack.</summary>
     public Pack(PackDirectory directory, ulong number)
     {
         _directory = directory;
         Number = number;
-        _deletions = new GroupWork<PackDeletion>(directory.SyncThreads, new PackDeleter(this, directory).Delete);
+        _deletions = new BatchWorker<PackDeletion>(directory.SyncThreads, new PackDeleter(this, directory).Delete);
     }
 
     /// <summary>Creates an instance for a new pack that is being appended to.</summary>
@@ -39,7 +39,7 @@ internal sealed class Pack
     /// Serializes deletes, sealing and the switch to a compacted file, including their syncs. Readers do not take it. Acquire it before any other
     /// lock.
     /// </summary>
-    public Lock Changes { get; } = new();
+    public Lock ChangeLock { get; } = new();
 
     /// <summary>True while entries are appended.</summary>
     public bool IsActive { get; private set; }
@@ -48,7 +48,7 @@ internal sealed class Pack
     public PackUsage? Usage { get; set; }
 
     /// <summary>Excludes the pack from compaction until restart, after corruption or an unexpected error.</summary>
-    public bool IsHeldBack { get; set; }
+    public bool SkipCompaction { get; set; }
 
     /// <summary>The time of the last read, as <see cref="Environment.TickCount64"/>.</summary>
     public long LastUsed { get; private set; }
@@ -63,14 +63,14 @@ internal sealed class Pack
         }
 
         PackFile current;
-        lock (_opening)
+        lock (_openLock)
         {
             if (_current is { } opened && opened.TryLease())
             {
                 return opened;
             }
 
-            if (_isGone || _directory.FileSystem.OpenFile(Path, writable: false) is not { } file)
+            if (_isDeleted || _directory.FileSystem.OpenFile(Path, writable: false) is not { } file)
             {
                 return null;
             }
@@ -86,20 +86,20 @@ internal sealed class Pack
 
     /// <summary>Opens a range of a blob, or returns null if the blob does not exist.</summary>
     /// <exception cref="BlobCorruptException">The entry is corrupt or contains a different blob.</exception>
-    public BlobReadStream? OpenRead(StoredBlob blob, long home, long offset, long length)
+    public BlobReadStream? OpenRead(StoredBlob blob, long originalOffset, long offset, long length)
     {
         using var file = Lease();
 #pragma warning disable CA2000 // The stream owns it.
-        return file is not null && FindLive(file, blob, home) is long at
+        return file is not null && FindLive(file, blob, originalOffset) is long at
             ? BlobReadStream.Open(new PackedBlobFile(file, at, blob.Length), blob.Id, blob.Length, offset, length)
             : null;
 #pragma warning restore CA2000
     }
 
     /// <summary>Durably deletes a blob. Succeeds if the blob does not exist.</summary>
-    public Task DeleteAsync(StoredBlob blob, long home)
+    public Task DeleteAsync(StoredBlob blob, long originalOffset)
     {
-        var deletion = new PackDeletion(blob.Id, blob.Length, home);
+        var deletion = new PackDeletion(blob.Id, blob.Length, originalOffset);
         _deletions.Add(deletion);
         return deletion.Task;
     }
@@ -116,7 +116,7 @@ internal sealed class Pack
         if (!IsActive && file?.File.Length == 0)
         {
             // The process crashed right after creating this file, so it never held data.
-            Usage = new PackUsage(Live: 0, LiveBytes: 0, WastedBytes: 0, HasDamage: false);
+            Usage = new PackUsage(Live: 0, LiveBytes: 0, WastedBytes: 0, IsCorrupt: false);
         }
 
         return null;
@@ -130,7 +130,7 @@ internal sealed class Pack
             return known;
         }
 
-        lock (Changes)
+        lock (ChangeLock)
         {
             if (file.Table is { } loaded)
             {
@@ -144,7 +144,7 @@ internal sealed class Pack
             {
                 var scanner = new PackScanner(file.File, header);
                 table = scanner.Scan();
-                if (isCurrent && scanner.IsAllRead && !_directory.IsReadOnly)
+                if (isCurrent && scanner.IsComplete && !_directory.IsReadOnly)
                 {
                     PackTableFile.Save(_directory.FileSystem, TablePath, header.Id, table);
                 }
@@ -159,7 +159,7 @@ internal sealed class Pack
     /// <summary>Stops appends and writes the table file. The pack can then be closed, and is deleted if empty.</summary>
     public void Seal()
     {
-        lock (Changes)
+        lock (ChangeLock)
         {
             IsActive = false;
             var file = _current!;
@@ -168,7 +168,7 @@ internal sealed class Pack
             RemoveIfEmpty();
         }
 
-        if (!_isGone)
+        if (!_isDeleted)
         {
             _directory.Opened(this);
         }
@@ -177,7 +177,7 @@ internal sealed class Pack
     /// <summary>Stops appends after an error. Data beyond the known entries was never acknowledged. Writes nothing, because the disk may have failed.</summary>
     public void Abandon()
     {
-        lock (Changes)
+        lock (ChangeLock)
         {
             IsActive = false;
             Usage = _current!.Table!.Measure(_directory.CanPunch);
@@ -187,10 +187,10 @@ internal sealed class Pack
     }
 
     /// <summary>Closes the file after all readers release it.</summary>
-    public void Rest()
+    public void Close()
     {
         PackFile? current;
-        lock (_opening)
+        lock (_openLock)
         {
             current = _current;
             _current = null;
@@ -199,13 +199,13 @@ internal sealed class Pack
         current?.Dispose();
     }
 
-    /// <summary>Atomically replaces the pack file. The caller must hold <see cref="Changes"/>.</summary>
+    /// <summary>Atomically replaces the pack file. The caller must hold <see cref="ChangeLock"/>.</summary>
     /// <param name="path">The temporary path of the synced replacement.</param>
     /// <param name="file">The open replacement file. This instance takes ownership of it.</param>
     public void Replace(string path, PackFile file)
     {
         PackFile? before;
-        lock (_opening)
+        lock (_openLock)
         {
             _directory.FileSystem.Replace(path, Path);
             before = _current;
@@ -222,7 +222,7 @@ internal sealed class Pack
     /// </remarks>
     public void RemoveIfEmpty()
     {
-        lock (Changes)
+        lock (ChangeLock)
         {
             RemoveIfEmptyCore();
         }
@@ -230,7 +230,7 @@ internal sealed class Pack
 
     private void RemoveIfEmptyCore()
     {
-        if (IsActive || Usage is not { Live: 0, HasDamage: false })
+        if (IsActive || Usage is not { Live: 0, IsCorrupt: false })
         {
             return;
         }
@@ -242,20 +242,20 @@ internal sealed class Pack
             return;
         }
 
-        _directory.SyncNames();
+        _directory.SyncDirectory();
 
-        lock (_opening)
+        lock (_openLock)
         {
-            _isGone = true;
+            _isDeleted = true;
         }
 
-        Rest();
+        Close();
         _directory.Remove(this);
     }
 
     /// <summary>Maps an entry's original offset to its current offset. Returns null if compaction dropped the entry.</summary>
-    public long? Locate(PackFile file, long home) =>
-        !file.Header!.Value.IsCompacted ? home : TableOf(file).Find(home) is var (_, entry) ? entry.Offset : null;
+    public long? Locate(PackFile file, long originalOffset) =>
+        !file.Header!.Value.IsCompacted ? originalOffset : TableOf(file).Find(originalOffset) is var (_, entry) ? entry.Offset : null;
 
     private PackFile Open(IStorageFile file)
     {
@@ -270,16 +270,16 @@ internal sealed class Pack
         }
     }
 
-    private long? FindLive(PackFile file, StoredBlob blob, long home)
+    private long? FindLive(PackFile file, StoredBlob blob, long originalOffset)
     {
         if (file.Header is not { } header)
         {
             throw new BlobCorruptException(blob.Id, $"the header of {Path} is corrupt or belongs to another pack");
         }
 
-        if (Locate(file, home) is not long at)
+        if (Locate(file, originalOffset) is not long at)
         {
-            return !TableOf(file).HasDamage ? null : throw new BlobCorruptException(blob.Id, $"its entry was not found in the corrupt pack {Path}");
+            return !TableOf(file).IsCorrupt ? null : throw new BlobCorruptException(blob.Id, $"its entry was not found in the corrupt pack {Path}");
         }
 
         Span<byte> bytes = stackalloc byte[PackLayout.HeaderSize];
@@ -289,7 +289,7 @@ internal sealed class Pack
             throw new BlobCorruptException(blob.Id, $"the entry header at offset {at} of {Path} is invalid");
         }
 
-        if (entry.Id != blob.Id || entry.Length != blob.Length || entry.Home != home)
+        if (entry.Id != blob.Id || entry.Length != blob.Length || entry.OriginalOffset != originalOffset)
         {
             throw new BlobCorruptException(
                 blob.Id, $"the entry at offset {at} of {Path} contains blob {entry.Id} ({entry.Length} bytes); expected this blob with {blob.Length} bytes");

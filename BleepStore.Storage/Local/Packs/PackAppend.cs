@@ -79,6 +79,6 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
 
     public void Dispose() => UploadBuffers.Pool.Return(_buffer);
 
-    private static EndOfStreamException WrongLength(BlobId id, int length, string qualifier, int announced) =>
-        new(string.Create(CultureInfo.InvariantCulture, $"The source of blob {id} has {qualifier}{length} bytes; expected {announced}."));
+    private static EndOfStreamException WrongLength(BlobId id, int length, string qualifier, int declaredLength) =>
+        new(string.Create(CultureInfo.InvariantCulture, $"The source of blob {id} has {qualifier}{length} bytes; expected {declaredLength}."));
 }

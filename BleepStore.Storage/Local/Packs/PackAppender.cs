@@ -9,7 +9,7 @@ internal sealed class PackAppender : IAsyncDisposable
     private readonly StorageRoot _root;
     private readonly long _packSize;
     private readonly SyncThreads _thread = new(maximum: 1);
-    private readonly GroupWork<PackAppend> _work;
+    private readonly BatchWorker<PackAppend> _work;
     private readonly List<(PackAppend Append, long Offset)> _written = [];
 
     // Detects a caller that reuses a blob id within the current pack.
@@ -26,7 +26,7 @@ internal sealed class PackAppender : IAsyncDisposable
         _directory = directory;
         _root = root;
         _packSize = options.PackSizeBytes;
-        _work = new GroupWork<PackAppend>(_thread, Append);
+        _work = new BatchWorker<PackAppend>(_thread, Append);
     }
 
     private bool IsFull => _isFull || _tail >= _packSize;
@@ -46,14 +46,14 @@ internal sealed class PackAppender : IAsyncDisposable
         _thread.Dispose();
     }
 
-    private void Append(List<PackAppend> group)
+    private void Append(List<PackAppend> batch)
     {
         try
         {
-            for (int done = 0; done < group.Count;)
+            for (int done = 0; done < batch.Count;)
             {
                 OpenPack();
-                done = Write(group, done);
+                done = Write(batch, done);
                 Sync();
             }
         }
@@ -66,7 +66,7 @@ internal sealed class PackAppender : IAsyncDisposable
             _pack = null;
             _written.Clear();
             // Fail every incomplete append so that no caller waits forever.
-            group.ForEach(append => append.TrySetException(exception));
+            batch.ForEach(append => append.TrySetException(exception));
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class PackAppender : IAsyncDisposable
         var file = _directory.FileSystem.CreateFile(path, preallocateBytes: 0);
         try
         {
-            var header = PackHeader.Make(number, isCompacted: false, length: 0);
+            var header = PackHeader.Create(number, isCompacted: false, length: 0);
             header.Write(file);
             _file = new PackFile(file, header, new PackTable());
         }
@@ -103,14 +103,14 @@ internal sealed class PackAppender : IAsyncDisposable
     }
 
     /// <summary>Writes entries until the pack is full. Returns the index of the first unprocessed entry.</summary>
-    private int Write(List<PackAppend> group, int from)
+    private int Write(List<PackAppend> batch, int from)
     {
         // The highest offset that a failed write may have reached.
-        long reach = 0;
+        long failedWriteEnd = 0;
         int next = from;
-        for (; next < group.Count && !IsFull; next++)
+        for (; next < batch.Count && !IsFull; next++)
         {
-            var append = group[next];
+            var append = batch[next];
             if (!append.TryTake())
             {
                 continue;
@@ -132,22 +132,22 @@ internal sealed class PackAppender : IAsyncDisposable
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
                 // The next entry overwrites some or all of this partial write.
-                reach = Math.Max(reach, _tail + append.Entry.Length);
+                failedWriteEnd = Math.Max(failedWriteEnd, _tail + append.Entry.Length);
                 _ids.Remove(append.Id);
                 append.SetException(exception);
             }
         }
 
         _directory.CrashPoints.Hit(BlobCrashPoints.PackWritten);
-        if (reach > _tail)
+        if (failedWriteEnd > _tail)
         {
-            CutLeftover();
+            TruncatePartialWrite();
         }
 
         return next;
     }
 
-    private void CutLeftover()
+    private void TruncatePartialWrite()
     {
         try
         {
@@ -167,7 +167,7 @@ internal sealed class PackAppender : IAsyncDisposable
             _file!.File.Sync();
             if (!_isNameDurable)
             {
-                _directory.SyncNames();
+                _directory.SyncDirectory();
                 _isNameDurable = true;
             }
 

@@ -21,7 +21,7 @@ internal sealed class PackCopy : IDisposable
     private readonly PackTable _table = new();
     private long _tail = PackLayout.FirstEntry;
     private int _next;
-    private bool _isInForce;
+    private bool _isPublished;
 
     /// <summary>Starts copying a pack's live entries.</summary>
     /// <param name="source">The current pack file, which must have a valid header. The caller keeps ownership.</param>
@@ -35,13 +35,13 @@ internal sealed class PackCopy : IDisposable
         _path = directory.TemporaryPathOf(pack.Number);
         directory.FileSystem.Delete(_path);
         _file = directory.FileSystem.CreateFile(_path, preallocateBytes: 0);
-        _header = PackHeader.Make(pack.Number, isCompacted: true, length: 0);
+        _header = PackHeader.Create(pack.Number, isCompacted: true, length: 0);
     }
 
     public bool IsComplete => _next == _live.Length;
 
     /// <summary>Whether a corrupt or unreadable entry was found. If so, the pack must be left unchanged.</summary>
-    public bool HasDamage { get; private set; }
+    public bool IsCorrupt { get; private set; }
 
     public long CopiedBytes => _tail - PackLayout.FirstEntry;
 
@@ -49,7 +49,7 @@ internal sealed class PackCopy : IDisposable
     public void CopyStride()
     {
         long end = _tail + Stride;
-        for (; _next < _live.Length && _tail < end && !HasDamage; _next++)
+        for (; _next < _live.Length && _tail < end && !IsCorrupt; _next++)
         {
             Copy(_live[_next]);
         }
@@ -63,7 +63,7 @@ internal sealed class PackCopy : IDisposable
         _file.SetLength(_tail);
         _file.Sync();
         _directory.CrashPoints.Hit(BlobCrashPoints.PackCopied);
-        lock (_pack.Changes)
+        lock (_pack.ChangeLock)
         {
             using var current = _pack.Lease();
             if (current?.Header?.Id != _source.Header?.Id)
@@ -71,13 +71,13 @@ internal sealed class PackCopy : IDisposable
                 return;
             }
 
-            CarryDeletes(_pack.TableOf(current!));
+            ApplyConcurrentDeletes(_pack.TableOf(current!));
 #pragma warning disable CA2000 // The pack owns it.
             _pack.Replace(_path, new PackFile(_file, header, _table));
 #pragma warning restore CA2000
-            _isInForce = true;
+            _isPublished = true;
             _directory.CrashPoints.Hit(BlobCrashPoints.PackReplaced);
-            _directory.SyncNames();
+            _directory.SyncDirectory();
             _directory.CrashPoints.Hit(BlobCrashPoints.PackCompacted);
             PackTableFile.Save(_directory.FileSystem, _pack.TablePath, header.Id, _table);
             _pack.Usage = _table.Measure(_directory.CanPunch);
@@ -88,7 +88,7 @@ internal sealed class PackCopy : IDisposable
     /// <summary>Deletes the copy unless it was published.</summary>
     public void Dispose()
     {
-        if (!_isInForce)
+        if (!_isPublished)
         {
             _file.Dispose();
             _directory.FileSystem.TryDelete(_path);
@@ -102,14 +102,14 @@ internal sealed class PackCopy : IDisposable
         try
         {
             var bytes = buffer.AsSpan(0, size);
-            if (TryRead(bytes, entry.Offset) && StateOf(bytes, entry) == PackEntryState.Live && BlobLayout.IsWhole(bytes[PackLayout.HeaderSize..], entry.Id, (int)entry.Length))
+            if (TryRead(bytes, entry.Offset) && StateOf(bytes, entry) == PackEntryState.Live && BlobLayout.IsValid(bytes[PackLayout.HeaderSize..], entry.Id, (int)entry.Length))
             {
                 Append(bytes, entry);
                 return;
             }
 
             // The entry is corrupt unless it was deleted concurrently, possibly during the read.
-            HasDamage = !TryRead(bytes[..PackLayout.HeaderSize], entry.Offset) || StateOf(bytes, entry) != PackEntryState.Dead;
+            IsCorrupt = !TryRead(bytes[..PackLayout.HeaderSize], entry.Offset) || StateOf(bytes, entry) != PackEntryState.Dead;
         }
         finally
         {
@@ -131,25 +131,25 @@ internal sealed class PackCopy : IDisposable
 
     private void Append(Span<byte> bytes, in PackEntry entry)
     {
-        new PackEntryHeader(entry.Id, entry.Length, entry.Home, PackEntryState.Live).Write(bytes, _header.Id, _tail);
+        new PackEntryHeader(entry.Id, entry.Length, entry.OriginalOffset, PackEntryState.Live).Write(bytes, _header.Id, _tail);
         _file.Write(bytes, _tail);
-        _table.Add(new PackEntry(entry.Id, entry.Home, _tail, entry.Length, isDead: false));
+        _table.Add(new PackEntry(entry.Id, entry.OriginalOffset, _tail, entry.Length, isDead: false));
         _tail += entry.Size;
     }
 
     private PackEntryState StateOf(ReadOnlySpan<byte> bytes, in PackEntry entry) =>
         PackEntryHeader.TryParse(bytes, _source.Header!.Value.Id, entry.Offset, out var header)
-            && header.Id == entry.Id && header.Home == entry.Home && header.Length == entry.Length
+            && header.Id == entry.Id && header.OriginalOffset == entry.OriginalOffset && header.Length == entry.Length
             ? header.State
-            : PackEntryState.Damaged;
+            : PackEntryState.Corrupt;
 
-    private void CarryDeletes(PackTable current)
+    private void ApplyConcurrentDeletes(PackTable current)
     {
         bool hasMarked = false;
         var entries = _table.ToArray();
         for (int i = 0; i < entries.Length; i++)
         {
-            if (current.Find(entries[i].Home) is (_, { IsDead: true }))
+            if (current.Find(entries[i].OriginalOffset) is (_, { IsDead: true }))
             {
                 _file.Write(PackEntryHeader.DeadState, entries[i].Offset + PackEntryHeader.StateOffset);
                 _table.MarkDead(i, _directory.Free(_file, entries[i].Offset, entries[i].Length));

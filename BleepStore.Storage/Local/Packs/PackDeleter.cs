@@ -8,16 +8,16 @@ namespace BleepStore.Storage.Local.Packs;
 /// </summary>
 internal sealed class PackDeleter(Pack pack, PackDirectory directory)
 {
-    public void Delete(List<PackDeletion> group)
+    public void Delete(List<PackDeletion> batch)
     {
         try
         {
-            lock (pack.Changes)
+            lock (pack.ChangeLock)
             {
                 using var file = pack.Lease();
                 if (file is not null)
                 {
-                    Delete(file, group);
+                    Delete(file, batch);
                 }
             }
         }
@@ -25,17 +25,17 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            group.ForEach(deletion => deletion.TrySetException(exception));
+            batch.ForEach(deletion => deletion.TrySetException(exception));
         }
 
-        group.ForEach(static deletion => deletion.TrySetResult());
+        batch.ForEach(static deletion => deletion.TrySetResult());
     }
 
-    private void Delete(PackFile file, List<PackDeletion> group)
+    private void Delete(PackFile file, List<PackDeletion> batch)
     {
         if (file.Header is not { } header)
         {
-            throw new BlobCorruptException(group[0].Id, $"the header of {pack.Path} is corrupt or belongs to another pack");
+            throw new BlobCorruptException(batch[0].Id, $"the header of {pack.Path} is corrupt or belongs to another pack");
         }
 
         var table = pack.TableOf(file);
@@ -45,13 +45,13 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
             return;
         }
 
-        var marked = new List<(int Index, bool IsFreed)>(group.Count);
-        bool hasMended = false;
-        foreach (var deletion in group)
+        var marked = new List<(int Index, bool IsFreed)>(batch.Count);
+        bool hasRepaired = false;
+        foreach (var deletion in batch)
         {
             try
             {
-                hasMended |= pack.Locate(file, deletion.Home) is long at && Mark(writable, header, table, deletion, at, marked);
+                hasRepaired |= pack.Locate(file, deletion.OriginalOffset) is long at && Mark(writable, header, table, deletion, at, marked);
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
@@ -63,7 +63,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         writable.Sync();
         directory.CrashPoints.Hit(BlobCrashPoints.PackDeleted);
         marked.ForEach(entry => table.MarkDead(entry.Index, entry.IsFreed));
-        if (hasMended && !pack.IsActive)
+        if (hasRepaired && !pack.IsActive)
         {
             // Rescan, because the repair may have removed the last corruption.
             directory.FileSystem.TryDelete(pack.TablePath);
@@ -86,7 +86,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         int read = writable.Read(bytes, at);
         if (!PackEntryHeader.TryParse(bytes[..read], pack.Id, at, out var entry))
         {
-            return Mend(writable, pack, table, deletion, at, marked);
+            return RepairHeader(writable, pack, table, deletion, at, marked);
         }
 
         if (entry.Id != deletion.Id)
@@ -98,31 +98,31 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         writable.Write(PackEntryHeader.DeadState, at + PackEntryHeader.StateOffset);
 
         bool isFreed = directory.Free(writable, at, entry.Length);
-        if (table.Find(entry.Home) is var (index, _))
+        if (table.Find(entry.OriginalOffset) is var (index, _))
         {
             marked.Add((index, isFreed));
         }
 
-        return entry.State == PackEntryState.Damaged;
+        return entry.State == PackEntryState.Corrupt;
     }
 
     /// <summary>
     /// Replaces a deleted blob's corrupt header with a valid tombstone, so that it no longer blocks compaction. The length comes from the metadata
     /// and is checked against the table. The pages are not freed.
     /// </summary>
-    private static bool Mend(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
+    private static bool RepairHeader(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
     {
-        var known = table.Find(deletion.Home);
-        bool isItsPlace = known is var (_, entry)
+        var known = table.Find(deletion.OriginalOffset);
+        bool isOwnEntry = known is var (_, entry)
             ? entry.Id == deletion.Id && entry.Length == deletion.Length
             : at + PackLayout.HeaderSize <= writable.Length && !table.Overlaps(at, at + PackLayout.EntryLength(deletion.Length));
-        if (!isItsPlace)
+        if (!isOwnEntry)
         {
             return false;
         }
 
         Span<byte> bytes = stackalloc byte[PackLayout.HeaderSize];
-        new PackEntryHeader(deletion.Id, deletion.Length, deletion.Home, PackEntryState.Dead).Write(bytes, pack.Id, at);
+        new PackEntryHeader(deletion.Id, deletion.Length, deletion.OriginalOffset, PackEntryState.Dead).Write(bytes, pack.Id, at);
         writable.Write(bytes, at);
         if (known is var (index, _))
         {

@@ -1,11 +1,11 @@
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>A pending deletion of a blob in a pack.</summary>
-internal sealed class PackDeletion(BlobId id, long length, long home) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+internal sealed class PackDeletion(BlobId id, long length, long originalOffset) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public BlobId Id { get; } = id;
 
     public long Length { get; } = length;
 
-    public long Home { get; } = home;
+    public long OriginalOffset { get; } = originalOffset;
 }

@@ -15,7 +15,7 @@ internal sealed class PackDirectory : IDisposable
     private readonly ConcurrentDictionary<ulong, Pack> _packs = new();
     private readonly Lock _lock = new();
     private readonly List<Pack> _open = [];
-    private readonly IStorageDirectory? _names;
+    private readonly IStorageDirectory? _handle;
     private volatile bool _cannotPunch;
 
     public PackDirectory(StorageRoot root, PackOptions options, SyncThreads syncThreads, ICrashPoints crashPoints)
@@ -33,7 +33,7 @@ internal sealed class PackDirectory : IDisposable
         }
 
         // Open the directory now so that syncing a rename cannot fail for lack of file descriptors.
-        _names = root.IsReadOnly ? null : FileSystem.OpenDirectory(root.Packs);
+        _handle = root.IsReadOnly ? null : FileSystem.OpenDirectory(root.Packs);
     }
 
     public IFileSystem FileSystem => _root.FileSystem;
@@ -93,7 +93,7 @@ internal sealed class PackDirectory : IDisposable
             }
         }
 
-        oldest?.Rest();
+        oldest?.Close();
     }
 
     /// <summary>Punches a hole for a deleted entry. Returns false if the space was not released.</summary>
@@ -119,16 +119,16 @@ internal sealed class PackDirectory : IDisposable
     }
 
     /// <summary>Syncs the pack directory. Requires a writable root.</summary>
-    public void SyncNames() => _names!.Sync();
+    public void SyncDirectory() => _handle!.Sync();
 
     public void Dispose()
     {
         foreach (var pack in _packs.Values)
         {
-            pack.Rest();
+            pack.Close();
         }
 
-        _names?.Dispose();
+        _handle?.Dispose();
     }
 
     private static string Name(ulong number) => number.ToString("x16", CultureInfo.InvariantCulture);

@@ -1,14 +1,14 @@
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>The in-memory record of a pack entry. Offsets are stored in sectors to keep it at 32 bytes, since a pack has thousands.</summary>
-internal readonly record struct PackEntry(BlobId Id, uint HomeSector, uint Sector, uint Length, bool IsDead)
+internal readonly record struct PackEntry(BlobId Id, uint OriginalSector, uint Sector, uint Length, bool IsDead)
 {
-    public PackEntry(BlobId id, long home, long offset, long length, bool isDead)
-        : this(id, (uint)(home / PackLayout.Sector), (uint)(offset / PackLayout.Sector), (uint)length, isDead)
+    public PackEntry(BlobId id, long originalOffset, long offset, long length, bool isDead)
+        : this(id, (uint)(originalOffset / PackLayout.Sector), (uint)(offset / PackLayout.Sector), (uint)length, isDead)
     {
     }
 
-    public long Home => (long)HomeSector * PackLayout.Sector;
+    public long OriginalOffset => (long)OriginalSector * PackLayout.Sector;
 
     public long Offset => (long)Sector * PackLayout.Sector;
 
@@ -18,5 +18,5 @@ internal readonly record struct PackEntry(BlobId Id, uint HomeSector, uint Secto
     public long End => Offset + Size;
 
     public StoredBlob ToBlob(ulong pack) =>
-        new(Id, LocalObjectStorage.BackendName, new PackLocator(pack, Home).ToString(), Length, Size);
+        new(Id, LocalObjectStorage.BackendName, new PackLocator(pack, OriginalOffset).ToString(), Length, Size);
 }

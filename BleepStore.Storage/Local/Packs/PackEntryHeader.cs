@@ -13,13 +13,13 @@ internal enum PackEntryState
     Dead,
 
     /// <summary>The state field is corrupt.</summary>
-    Damaged,
+    Corrupt,
 }
 
 /// <summary>The header that precedes each blob in a pack.</summary>
 /// <param name="Length">The data length in bytes.</param>
-/// <param name="Home">The entry's original offset, before any compaction.</param>
-internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Home, PackEntryState State)
+/// <param name="OriginalOffset">The entry's original offset, before any compaction.</param>
+internal readonly record struct PackEntryHeader(BlobId Id, long Length, long OriginalOffset, PackEntryState State)
 {
     public const int StateOffset = 56;
 
@@ -29,7 +29,7 @@ internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Hom
     private const int ZeroOffset = 12;
     private const int IdOffset = 16;
     private const int LengthOffset = 32;
-    private const int HomeOffset = 40;
+    private const int OriginalOffsetField = 40;
     private const int ChecksumOffset = 48;
     private const int SecondZeroOffset = 52;
 
@@ -57,9 +57,9 @@ internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Hom
         header = new PackEntryHeader(
             new BlobId(BinaryPrimitives.ReadUInt128BigEndian(bytes[IdOffset..])),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[LengthOffset..]),
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[HomeOffset..]),
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[OriginalOffsetField..]),
             state.SequenceEqual(DeadState) ? PackEntryState.Dead
-                : state.ContainsAnyExcept((byte)0) ? PackEntryState.Damaged
+                : state.ContainsAnyExcept((byte)0) ? PackEntryState.Corrupt
                 : PackEntryState.Live);
         return true;
     }
@@ -73,7 +73,7 @@ internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Hom
         BinaryPrimitives.WriteUInt16LittleEndian(bytes[HeaderSizeOffset..], PackLayout.HeaderSize);
         BinaryPrimitives.WriteUInt128BigEndian(bytes[IdOffset..], Id.Value);
         BinaryPrimitives.WriteInt64LittleEndian(bytes[LengthOffset..], Length);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes[HomeOffset..], Home);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[OriginalOffsetField..], OriginalOffset);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[ChecksumOffset..], Checksum(bytes, packId, offset));
         if (State == PackEntryState.Dead)
         {
@@ -83,9 +83,9 @@ internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Hom
 
     private static uint Checksum(ReadOnlySpan<byte> bytes, UInt128 packId, long offset)
     {
-        Span<byte> place = stackalloc byte[24];
-        BinaryPrimitives.WriteUInt128BigEndian(place, packId);
-        BinaryPrimitives.WriteInt64LittleEndian(place[16..], offset);
-        return Crc32C.Append(Crc32C.Append(0, place), bytes[..ChecksumOffset]);
+        Span<byte> position = stackalloc byte[24];
+        BinaryPrimitives.WriteUInt128BigEndian(position, packId);
+        BinaryPrimitives.WriteInt64LittleEndian(position[16..], offset);
+        return Crc32C.Append(Crc32C.Append(0, position), bytes[..ChecksumOffset]);
     }
 }

@@ -25,7 +25,7 @@ internal readonly record struct PackHeader(UInt128 Id, ulong Number, bool IsComp
 
     private static ReadOnlySpan<byte> Magic => "BleepPck"u8;
 
-    public static PackHeader Make(ulong number, bool isCompacted, long length)
+    public static PackHeader Create(ulong number, bool isCompacted, long length)
     {
         Span<byte> id = stackalloc byte[16];
         RandomNumberGenerator.Fill(id);

@@ -3,23 +3,23 @@ using System.Globalization;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>Locates a blob by pack number and original offset. The locator remains valid after compaction.</summary>
-internal readonly record struct PackLocator(ulong Pack, long Home)
+internal readonly record struct PackLocator(ulong Pack, long OriginalOffset)
 {
     /// <summary>Parses <c>{pack}.{offset}</c>, with both numbers in hexadecimal.</summary>
     public static bool TryParse(ReadOnlySpan<char> text, out PackLocator locator)
     {
         locator = default;
-        int point = text.IndexOf('.');
-        if (point < 0
-            || !ulong.TryParse(text[..point], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong pack)
-            || !long.TryParse(text[(point + 1)..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long home))
+        int dot = text.IndexOf('.');
+        if (dot < 0
+            || !ulong.TryParse(text[..dot], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong pack)
+            || !long.TryParse(text[(dot + 1)..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long originalOffset))
         {
             return false;
         }
 
-        locator = new PackLocator(pack, home);
-        return PackLayout.CanBeEntry(home);
+        locator = new PackLocator(pack, originalOffset);
+        return PackLayout.CanBeEntry(originalOffset);
     }
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Pack:x}.{Home:x}");
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Pack:x}.{OriginalOffset:x}");
 }

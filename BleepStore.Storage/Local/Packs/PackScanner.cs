@@ -13,22 +13,22 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
     private readonly List<PackEntry> _entries = [];
     private readonly byte[] _headerBytes = new byte[PackLayout.HeaderSize];
     private byte[]? _probe;
-    private bool _hasDamage;
+    private bool _isCorrupt;
 
     /// <summary>False if a read error occurred, in which case a later scan may find more entries.</summary>
-    public bool IsAllRead { get; private set; } = true;
+    public bool IsComplete { get; private set; } = true;
 
     public PackTable Scan()
     {
         long length = file.Length;
-        _hasDamage = length < header.Length;
+        _isCorrupt = length < header.Length;
         for (long at = PackLayout.FirstEntry; at < length;)
         {
             TryRead(_headerBytes, at, out int read);
             at = TryAdd(_headerBytes.AsSpan(0, read), at) ? _entries[^1].End : Probe(at, length);
         }
 
-        var table = new PackTable(_hasDamage);
+        var table = new PackTable(_isCorrupt);
         _entries.ForEach(table.Add);
         return table;
     }
@@ -40,8 +40,8 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
             return false;
         }
 
-        _hasDamage |= found.State == PackEntryState.Damaged;
-        _entries.Add(new PackEntry(found.Id, found.Home, offset, found.Length, found.State == PackEntryState.Dead));
+        _isCorrupt |= found.State == PackEntryState.Corrupt;
+        _entries.Add(new PackEntry(found.Id, found.OriginalOffset, offset, found.Length, found.State == PackEntryState.Dead));
         return true;
     }
 
@@ -67,7 +67,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
                 }
 
                 // All-zero sectors are unsynced writes lost in a power failure, not corruption.
-                _hasDamage |= sector.ContainsAnyExcept((byte)0);
+                _isCorrupt |= sector.ContainsAnyExcept((byte)0);
             }
         }
 
@@ -78,8 +78,8 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
     private Span<byte> ReadSector(Span<byte> sector, long offset)
     {
         bool isRead = TryRead(sector, offset, out int read);
-        _hasDamage |= !isRead;
-        IsAllRead &= isRead;
+        _isCorrupt |= !isRead;
+        IsComplete &= isRead;
         return sector[..read];
     }
 

@@ -16,38 +16,38 @@ internal sealed class PackStore : IAsyncDisposable
         _options = options;
         Directory = new PackDirectory(root, options, syncThreads, crashPoints);
         _appender = new PackAppender(Directory, root, options);
-        Upkeep = new PackUpkeep(Directory, options, time);
+        Compactor = new PackCompactor(Directory, options, time);
     }
 
     public PackDirectory Directory { get; }
 
-    public PackUpkeep Upkeep { get; }
+    public PackCompactor Compactor { get; }
 
     /// <summary>Writes a blob to a pack. Returns null without reading the content if the blob needs a separate file.</summary>
     public async ValueTask<StoredBlob?> TryWriteAsync(BlobId id, Stream content, long? length, CancellationToken cancellationToken)
     {
-        if (length is not long announced || announced > _options.Threshold || _options.Threshold == 0)
+        if (length is not long declaredLength || declaredLength > _options.Threshold || _options.Threshold == 0)
         {
             return null;
         }
 
         // The buffer pool rounds sizes up to a power of two.
-        long room = (long)BitOperations.RoundUpToPowerOf2((ulong)PackLayout.EntryLength(announced));
-        if (Interlocked.Add(ref _buffered, room) > _options.MaximumBufferedBytes)
+        long bufferSize = (long)BitOperations.RoundUpToPowerOf2((ulong)PackLayout.EntryLength(declaredLength));
+        if (Interlocked.Add(ref _buffered, bufferSize) > _options.MaximumBufferedBytes)
         {
-            Interlocked.Add(ref _buffered, -room);
+            Interlocked.Add(ref _buffered, -bufferSize);
             return null;
         }
 
         try
         {
-            using var append = await PackAppend.ReadAsync(id, content, (int)announced, cancellationToken);
+            using var append = await PackAppend.ReadAsync(id, content, (int)declaredLength, cancellationToken);
             var locator = await _appender.AppendAsync(append, cancellationToken);
-            return new StoredBlob(id, LocalObjectStorage.BackendName, locator.ToString(), announced, PackLayout.EntryLength(announced));
+            return new StoredBlob(id, LocalObjectStorage.BackendName, locator.ToString(), declaredLength, PackLayout.EntryLength(declaredLength));
         }
         finally
         {
-            Interlocked.Add(ref _buffered, -room);
+            Interlocked.Add(ref _buffered, -bufferSize);
         }
     }
 
@@ -55,14 +55,14 @@ internal sealed class PackStore : IAsyncDisposable
     public BlobReadStream? Open(StoredBlob blob, long offset, long length)
     {
         var locator = LocatorOf(blob);
-        return Directory.Find(locator.Pack)?.OpenRead(blob, locator.Home, offset, length);
+        return Directory.Find(locator.Pack)?.OpenRead(blob, locator.OriginalOffset, offset, length);
     }
 
     /// <summary>Durably deletes a packed blob.</summary>
     public Task DeleteAsync(StoredBlob blob)
     {
         var locator = LocatorOf(blob);
-        return Directory.Find(locator.Pack)?.DeleteAsync(blob, locator.Home) ?? Task.CompletedTask;
+        return Directory.Find(locator.Pack)?.DeleteAsync(blob, locator.OriginalOffset) ?? Task.CompletedTask;
     }
 
     /// <summary>Lists all live packed blobs, skipping unreadable packs.</summary>
@@ -86,7 +86,7 @@ internal sealed class PackStore : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Upkeep.DisposeAsync();
+        await Compactor.DisposeAsync();
         await _appender.DisposeAsync();
         Directory.Dispose();
     }

@@ -4,8 +4,8 @@ namespace BleepStore.Storage.Local.Packs;
 /// The thread-safe in-memory index of a pack. Entries are sorted by original offset, which is also their order in the file. The index is built during
 /// appends, loaded from the table file, or rebuilt by scanning the pack.
 /// </summary>
-/// <param name="hasDamage">Whether the pack contains unrecognized data or entries with a corrupt state.</param>
-internal sealed class PackTable(bool hasDamage = false)
+/// <param name="isCorrupt">Whether the pack contains unrecognized data or entries with a corrupt state.</param>
+internal sealed class PackTable(bool isCorrupt = false)
 {
     private readonly Lock _lock = new();
     private readonly List<PackEntry> _entries = [];
@@ -15,7 +15,7 @@ internal sealed class PackTable(bool hasDamage = false)
     private long _deadFreed;
 
     /// <summary>Whether the pack is corrupt. Such a pack is never compacted or deleted, because it may hold the only copy of a blob.</summary>
-    public bool HasDamage { get; } = hasDamage;
+    public bool IsCorrupt { get; } = isCorrupt;
 
     public int Count
     {
@@ -43,7 +43,7 @@ internal sealed class PackTable(bool hasDamage = false)
     }
 
     /// <summary>Finds an entry and its index by original offset.</summary>
-    public (int Index, PackEntry Entry)? Find(long home)
+    public (int Index, PackEntry Entry)? Find(long originalOffset)
     {
         lock (_lock)
         {
@@ -53,12 +53,12 @@ internal sealed class PackTable(bool hasDamage = false)
             {
                 int middle = low + ((high - low) / 2);
                 var entry = _entries[middle];
-                if (entry.Home == home)
+                if (entry.OriginalOffset == originalOffset)
                 {
                     return (middle, entry);
                 }
 
-                (low, high) = entry.Home < home ? (middle + 1, high) : (low, middle - 1);
+                (low, high) = entry.OriginalOffset < originalOffset ? (middle + 1, high) : (low, middle - 1);
             }
 
             return null;
@@ -102,7 +102,7 @@ internal sealed class PackTable(bool hasDamage = false)
     {
         lock (_lock)
         {
-            return new PackUsage(_live, _liveBytes, canPunch ? _deadBytes - _deadFreed : _deadBytes, HasDamage);
+            return new PackUsage(_live, _liveBytes, canPunch ? _deadBytes - _deadFreed : _deadBytes, IsCorrupt);
         }
     }
 
@@ -119,9 +119,9 @@ internal sealed class PackTable(bool hasDamage = false)
 /// <param name="Live">The number of live blobs.</param>
 /// <param name="LiveBytes">The total size of live entries.</param>
 /// <param name="WastedBytes">The space that deleted entries still occupy.</param>
-/// <param name="HasDamage">See <see cref="PackTable.HasDamage"/>.</param>
-internal sealed record PackUsage(int Live, long LiveBytes, long WastedBytes, bool HasDamage)
+/// <param name="IsCorrupt">See <see cref="PackTable.IsCorrupt"/>.</param>
+internal sealed record PackUsage(int Live, long LiveBytes, long WastedBytes, bool IsCorrupt)
 {
     /// <summary>True if the pack is intact and more than half of its space is wasted.</summary>
-    public bool IsWorthCompacting => !HasDamage && WastedBytes > LiveBytes;
+    public bool IsWorthCompacting => !IsCorrupt && WastedBytes > LiveBytes;
 }

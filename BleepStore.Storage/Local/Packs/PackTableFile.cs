@@ -48,7 +48,7 @@ internal static class PackTableFile
         Magic.CopyTo(bytes);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(VersionOffset), Version);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(HeaderSizeOffset), HeaderSize);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(FlagsOffset), table.HasDamage ? 1u : 0u);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(FlagsOffset), table.IsCorrupt ? 1u : 0u);
         BinaryPrimitives.WriteUInt128BigEndian(bytes.AsSpan(IdOffset), packId);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(CountOffset), entries.Length);
         for (int i = 0; i < entries.Length; i++)
@@ -118,7 +118,7 @@ internal static class PackTableFile
         }
 
         var bytes = new byte[file.Length];
-        if (file.Read(bytes, 0) != bytes.Length || !IsWhole(bytes, packId, out int count))
+        if (file.Read(bytes, 0) != bytes.Length || !IsValid(bytes, packId, out int count))
         {
             return null;
         }
@@ -138,7 +138,7 @@ internal static class PackTableFile
         return table;
     }
 
-    private static bool IsWhole(byte[] bytes, UInt128 packId, out int count)
+    private static bool IsValid(byte[] bytes, UInt128 packId, out int count)
     {
         count = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(CountOffset));
         return bytes.AsSpan().StartsWith(Magic)
@@ -155,7 +155,7 @@ internal static class PackTableFile
     private static void WriteEntry(Span<byte> bytes, in PackEntry entry)
     {
         BinaryPrimitives.WriteUInt128BigEndian(bytes, entry.Id.Value);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes[16..], entry.HomeSector);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[16..], entry.OriginalSector);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[20..], entry.Sector);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[24..], entry.Length);
     }

@@ -20,7 +20,7 @@ public sealed class TwoServers : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        var database = await SharedDatabases.GetPostgresAsync();
+        var database = await SharedServers.GetPostgresAsync();
         _processes.Add(await ServerProcess.StartAsync(
             new ServerProcessOptions { Environment = new Dictionary<string, string?> { ["BLEEPSTORE__SERVER__BUCKETS"] = "blobs" } }, CancellationToken.None));
         var options = new ServerProcessOptions { Environment = Settings(database.ConnectionString, SharedEngines.NewName("two"), _processes[0]) };

@@ -117,10 +117,10 @@ public sealed class TwoServersRaceTests(TwoServers servers) : IClassFixture<TwoS
         using var admin = new AdminClient(ConfigurationLoader.Load(new Dictionary<string, SourcedValue>()), servers.First.AdminUrl!.ToString());
         await admin.SendAsync("POST", "/admin/credentials", """{"access_key":"leaver","secret_key":"secret-of-the-leaver"}""", Token);
         using var leaver = TwoServers.ClientOf(servers.Second, new BasicAWSCredentials("leaver", "secret-of-the-leaver"));
-        await Patience.UntilAsync(async () => await StatusAsync(leaver.ListBucketsAsync(Token)) == HttpStatusCode.OK);
+        await TestTimeout.UntilAsync(async () => await StatusAsync(leaver.ListBucketsAsync(Token)) == HttpStatusCode.OK);
 
         await admin.SendAsync("DELETE", "/admin/credentials/leaver", body: null, Token);
-        await Patience.UntilAsync(async () => await StatusAsync(leaver.ListBucketsAsync(Token)) == HttpStatusCode.Forbidden);
+        await TestTimeout.UntilAsync(async () => await StatusAsync(leaver.ListBucketsAsync(Token)) == HttpStatusCode.Forbidden);
     }
 
     /// <summary>Asks both servers at once.</summary>

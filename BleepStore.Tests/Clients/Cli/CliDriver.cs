@@ -54,7 +54,7 @@ internal sealed class CliDriver : IAsyncDisposable
     /// <param name="arguments">What stands after <c>aws</c>.</param>
     /// <param name="environment">All variables of AWS that the command sees.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
-    public async Task<CliAnswer> RunAsync(IEnumerable<string> arguments, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)
+    public async Task<CliResult> RunAsync(IEnumerable<string> arguments, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(CommandTimeout);
@@ -64,7 +64,7 @@ internal sealed class CliDriver : IAsyncDisposable
         var answer = await _process.StandardOutput.ReadLineAsync(timeout.Token);
         return answer is null
             ? throw new ToolFailedException($"The AWS CLI ended.\n{await _errors}")
-            : JsonSerializer.Deserialize<CliAnswer>(answer, Json)!;
+            : JsonSerializer.Deserialize<CliResult>(answer, Json)!;
     }
 
     public async ValueTask DisposeAsync()
@@ -79,4 +79,4 @@ internal sealed class CliDriver : IAsyncDisposable
 }
 
 /// <summary>How a command of the CLI ended and what it wrote.</summary>
-internal sealed record CliAnswer([property: JsonRequired] int Code, string Output, string Error);
+internal sealed record CliResult([property: JsonRequired] int Code, string Output, string Error);

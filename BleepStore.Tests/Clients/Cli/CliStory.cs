@@ -14,7 +14,7 @@ internal abstract record CliStep(int Line);
 /// <param name="Arguments">Arguments after <c>aws</c>, with placeholders.</param>
 /// <param name="Output">What it prints: JSON, or plain text after <c>=</c>; nothing where it is empty.</param>
 /// <param name="Refusal">The error that the service answers; null for a success.</param>
-internal sealed record CliCommand(int Line, string Caller, IReadOnlyList<string> Arguments, string Output, CliRefusal? Refusal) : CliStep(Line)
+internal sealed record CliCommand(int Line, string Caller, IReadOnlyList<string> Arguments, string Output, CliError? Refusal) : CliStep(Line)
 {
     /// <summary>The service that is called, e.g. <c>s3api</c>.</summary>
     public string Service => Arguments[0];
@@ -28,7 +28,7 @@ internal sealed record CliCommand(int Line, string Caller, IReadOnlyList<string>
 /// <summary>An error that a service answers.</summary>
 /// <param name="Code">Its code, which the CLI shows; the status where an answer has no body.</param>
 /// <param name="Message">Its message, with placeholders; null where it is not compared.</param>
-internal sealed record CliRefusal(string Code, string? Message);
+internal sealed record CliError(string Code, string? Message);
 
 /// <summary>Writes a file that a command takes.</summary>
 internal sealed record CliFile(int Line, string Name, string Content) : CliStep(Line);

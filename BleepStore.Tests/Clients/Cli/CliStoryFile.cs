@@ -84,12 +84,12 @@ internal static partial class CliStoryFile
     }
 
     /// <summary>What stands below a command, up to an empty line or the next step.</summary>
-    private static (CliRefusal? Refusal, string Output, int Next) ReadAnswer(IReadOnlyList<string> lines, int index)
+    private static (CliError? Refusal, string Output, int Next) ReadAnswer(IReadOnlyList<string> lines, int index)
     {
         if (index < lines.Count && RefusalLine().Match(lines[index]) is { Success: true } refusal)
         {
             var message = refusal.Groups["message"];
-            return (new CliRefusal(refusal.Groups["code"].Value, message.Success ? message.Value : null), "", index + 1);
+            return (new CliError(refusal.Groups["code"].Value, message.Success ? message.Value : null), "", index + 1);
         }
 
         var output = new StringBuilder();

@@ -53,7 +53,7 @@ internal sealed class CliStoryRun(Uri endpoint, TestProvider provider, CliStory 
         return problem is null ? null : $"{problem}\n$ aws {string.Join(' ', arguments)}\nexit code {answer.Code}\n{answer.Output}{answer.Error}";
     }
 
-    private string? FindProblem(CliRefusal refusal, string operation, CliAnswer answer)
+    private string? FindProblem(CliError refusal, string operation, CliResult answer)
     {
         if (answer.Code != ServiceRefused)
             return $"{refusal.Code} was expected";
@@ -67,7 +67,7 @@ internal sealed class CliStoryRun(Uri endpoint, TestProvider provider, CliStory 
         return refusal.Message is null || _values.Matches(refusal.Message, match.Groups["message"].Value, []) ? null : $"another message was expected: {refusal.Message}";
     }
 
-    private string? FindProblem(string expected, CliAnswer answer)
+    private string? FindProblem(string expected, CliResult answer)
     {
         if (answer.Code != 0)
             return "success was expected";

@@ -29,7 +29,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     private readonly SortedDictionary<string, int> _faults = new(StringComparer.Ordinal);
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("bleepstore-faults-");
     private readonly List<ServerProcess> _servers = [];
-    private SeparateEtcd? _etcd;
+    private ExternalEtcd? _etcd;
 
     /// <summary>A run as the arguments want it: seed, seconds, and milliseconds of the pause.</summary>
     public static ClusterFaultRun Of(int[] numbers) => new(numbers[0], TimeSpan.FromSeconds(numbers[1]), TimeSpan.FromMilliseconds(numbers.ElementAtOrDefault(2)));
@@ -42,7 +42,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
         var started = Stopwatch.StartNew();
         try
         {
-            _etcd = seed % 3 == 0 ? new SeparateEtcd(network, Machines, _data.FullName) : null;
+            _etcd = seed % 3 == 0 ? new ExternalEtcd(network, Machines, _data.FullName) : null;
             for (var machine = 0; machine < Machines; machine++)
             {
                 Directory.CreateDirectory(FolderOf(machine));
@@ -83,7 +83,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     private async Task<string?> TormentAsync(FaultNetwork network, CrashClient[] clients, Stopwatch started)
     {
         var registers = new RegisterClients(clients, seed, pause);
-        var crowd = new CrashCrowd(clients, seed, pause);
+        var crowd = new CrashWorkload(clients, seed, pause);
         while (started.Elapsed < length)
         {
             using var end = new CancellationTokenSource();
@@ -322,7 +322,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
 
         if (_etcd is not null)
         {
-            settings["BLEEPSTORE__CLUSTER__ETCD__ENDPOINTS"] = SeparateEtcd.EndpointsFor(machine, Machines);
+            settings["BLEEPSTORE__CLUSTER__ETCD__ENDPOINTS"] = ExternalEtcd.EndpointsFor(machine, Machines);
         }
 
         return new ServerProcessOptions { DataDirectory = FolderOf(machine), Environment = settings, Host = "0.0.0.0", Port = Port, Launcher = network.LauncherOf(machine) };

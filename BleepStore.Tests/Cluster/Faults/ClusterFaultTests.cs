@@ -21,7 +21,7 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
     [Fact]
     public async Task Cut_cables_pauses_and_kills_lose_nothing_and_let_nobody_see_what_is_past()
     {
-        ThreeMachines.RequireEtcd();
+        ThreeNodeCluster.RequireEtcd();
         var program = Path.Combine(AppContext.BaseDirectory, "BleepStore.Tests");
         string[] arguments =
         [

@@ -72,11 +72,11 @@ public abstract class CommitLogContract : IAsyncLifetime
         var first = (await AppendAsync(0, "a"))!.Value;
         var second = (await AppendAsync(first, "b"))!.Value;
         await AppendAsync(second, "c");
-        await _log.ForgetAsync(second, Cancellation);
-        await _log.ForgetAsync(first, Cancellation);
+        await _log.CompactAsync(second, Cancellation);
+        await _log.CompactAsync(first, Cancellation);
 
-        await Should.ThrowAsync<LogForgottenException>(async () => await _log.FindAsync(first, Cancellation));
-        await Should.ThrowAsync<LogForgottenException>(async () => await FirstAfterAsync(0));
+        await Should.ThrowAsync<LogCompactedException>(async () => await _log.FindAsync(first, Cancellation));
+        await Should.ThrowAsync<LogCompactedException>(async () => await FirstAfterAsync(0));
         (await _log.FindAsync(second, Cancellation))!.Value.Number.ShouldBe(2);
         (await FirstAfterAsync(second)).ShouldBe("c");
     }

@@ -81,7 +81,7 @@ internal sealed class MemoryLog : ICommitLog
         {
             RequireThere();
             return position < _first
-                ? throw new LogForgottenException()
+                ? throw new LogCompactedException()
                 : ValueTask.FromResult(_entries.Find(entry => entry.Position == position) is { Position: > 0 } found ? (LogEntry?)found : null);
         }
     }
@@ -99,7 +99,7 @@ internal sealed class MemoryLog : ICommitLog
                 if (interruptions != _interruptions)
                     throw new RowStoreException(RowStoreFault.Unavailable, "The log was interrupted.");
                 if (position + 1 < _first)
-                    throw new LogForgottenException();
+                    throw new LogCompactedException();
                 next = [.. _entries.Where(entry => entry.Position > position)];
                 added = _added.Task;
             }
@@ -116,14 +116,14 @@ internal sealed class MemoryLog : ICommitLog
         }
     }
 
-    public ValueTask ForgetAsync(long position, CancellationToken cancellationToken)
+    public ValueTask CompactAsync(long position, CancellationToken cancellationToken)
     {
         lock (_gate)
             _first = Math.Max(_first, position);
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask<long> MeasureAsync(CancellationToken cancellationToken)
+    public ValueTask<long> GetSizeAsync(CancellationToken cancellationToken)
     {
         lock (_gate)
             return ValueTask.FromResult(_entries.Where(entry => entry.Position >= _first).Sum(entry => (long)entry.Record.Length));

@@ -15,7 +15,7 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
     private const int Count = 3;
     private const int Steps = 60;
 
-    private readonly Machines _machines = new();
+    private readonly ReplicaNodes _machines = new();
     private readonly TemporaryDirectory _disks = new();
     private readonly ReplicatedRowStore?[] _stores = new ReplicatedRowStore?[Count];
     private readonly long[] _synced = new long[Count];
@@ -139,8 +139,8 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
     {
         if (_last == 0)
             return;
-        var copy = _stores[machine]!.Copy;
-        await copy.View.ReachAsync(_last, Token);
+        var copy = _stores[machine]!.Replica;
+        await copy.View.WaitForFileAsync(_last, Token);
         _synced[machine] = copy.Sync();
         _synced[machine].ShouldBe(_last);
         Copy(_machines.FolderOf(machine), DiskOf(_machines.FolderOf(machine), _disks.Path));
@@ -150,10 +150,10 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
     private async Task ForgetAsync(bool isLong)
     {
         var answering = Enumerable.Range(0, Count).Where(machine => _stores[machine] is not null).ToArray();
-        var end = LogTrimming.FindEnd(
-            _synced[answering[0]], [.. Enumerable.Range(0, Count).Where(machine => machine != answering[0]).Select(machine => new OtherCopy(_stores[machine] is null ? 0 : _synced[machine], IsVoter: true))], isLong);
+        var end = LogCompactor.GetCompactionPoint(
+            _synced[answering[0]], [.. Enumerable.Range(0, Count).Where(machine => machine != answering[0]).Select(machine => new ReplicaProgress(_stores[machine] is null ? 0 : _synced[machine], IsVoter: true))], isLong);
         if (end > 0)
-            await _machines.Log.ForgetAsync(end, Token);
+            await _machines.Log.CompactAsync(end, Token);
     }
 
     private async Task CommitAsync(ReplicatedRowStore store, Random random)
@@ -180,7 +180,7 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
     private async Task ShouldHaveAllAsync(int machine)
     {
         var store = _stores[machine]!;
-        var retries = new Retries(TimeProvider.System, TimeSpan.FromSeconds(20));
+        var retries = new RowStoreRetryPolicy(TimeProvider.System, TimeSpan.FromSeconds(20));
         var names = _model.Keys.ToArray();
         var rows = await retries.ReadAsync(token => store.ReadAsync([.. names.Select(RowKeys.Bucket)], withCompanions: false, token), Token);
         rows.Select(row => Encoding.UTF8.GetString(row.Value!.Value.Span)).ShouldBe(_model.Values);

@@ -7,7 +7,7 @@ namespace BleepStore.Tests.Cluster.Log;
 /// <summary>The rows of a machine are what the log says, whatever happened while it was away.</summary>
 public sealed class ReplicatedRowsTests : IAsyncDisposable
 {
-    private readonly Machines _machines = new();
+    private readonly ReplicaNodes _machines = new();
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -60,7 +60,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
         var alone = _machines.Start(1);
         var error = await Should.ThrowAsync<RowStoreException>(async () => await alone.ReadAsync([Key("a")], withCompanions: false, Cancellation));
         error.Fault.ShouldBe(RowStoreFault.Unavailable);
-        await Patience.UntilAsync(() => _machines.Said.Exists(line => line.Contains("Start the other nodes", StringComparison.Ordinal)));
+        await TestTimeout.UntilAsync(() => _machines.Said.Exists(line => line.Contains("Start the other nodes", StringComparison.Ordinal)));
 
         _machines.Start(0);
         (await ReadAsync(alone, "a")).ShouldBe("2");
@@ -86,7 +86,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
         }
 
         damaged = isRunning ? damaged : _machines.Start(1);
-        var retries = new Retries(TimeProvider.System, TimeSpan.FromSeconds(20));
+        var retries = new RowStoreRetryPolicy(TimeProvider.System, TimeSpan.FromSeconds(20));
         for (var i = 0; i < 300; i++)
         {
             var key = Key($"{i}");
@@ -106,7 +106,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
 
         var again = _machines.Start(0);
         await Should.ThrowAsync<RowStoreException>(async () => await again.ReadAsync([Key("4")], withCompanions: false, Cancellation));
-        await Patience.UntilAsync(() => _machines.Said.Exists(line => line.Contains("restored from a backup", StringComparison.Ordinal)));
+        await TestTimeout.UntilAsync(() => _machines.Said.Exists(line => line.Contains("restored from a backup", StringComparison.Ordinal)));
         Directory.GetFiles(_machines.FolderOf(0), "*.db").ShouldHaveSingleItem();
     }
 
@@ -121,7 +121,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
                 _machines.Log.Interrupt();
         }
 
-        var retries = new Retries(TimeProvider.System, TimeSpan.FromSeconds(20));
+        var retries = new RowStoreRetryPolicy(TimeProvider.System, TimeSpan.FromSeconds(20));
         var page = await retries.ReadAsync(token => reader.ScanAsync(Key(""), Key("z"), 100, token), Cancellation);
         page.Rows.Select(row => Encoding.UTF8.GetString(row.Value.Span)).ShouldBe(Enumerable.Range(190, 10).Select(i => $"{i}"));
     }
@@ -131,7 +131,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     {
         var server = _machines.Start(0, mostCommits: 1000);
         await CommitAsync(server, "a", "1");
-        await using var tool = ReplicatedRowStore.Open(_machines.Log, new NoOthers(), _machines.FolderOf(0), mostCommits: null, TimeProvider.System, static _ => { });
+        await using var tool = ReplicatedRowStore.Open(_machines.Log, new NoPeerReplicas(), _machines.FolderOf(0), maxCommits: null, TimeProvider.System, static _ => { });
 
         (await ReadAsync(tool, "a")).ShouldBe("1");
         await CommitAsync(tool, "b", "2");
@@ -161,7 +161,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
         for (var i = 0; i < 20; i++)
             await CommitAsync(first, $"{i}", "x");
 
-        await Patience.UntilAsync(() => _machines.Log.Count == 1);
+        await TestTimeout.UntilAsync(() => _machines.Log.Count == 1);
         (await ReadAsync(_machines.Start(2), "19")).ShouldBe("x");
     }
 
@@ -175,16 +175,16 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     [InlineData(new long[] { 0, 0, 7, 8 }, true, 7)]
     [InlineData(new long[0], true, 10)]
     public void A_log_that_gets_long_waits_for_a_majority_alone(long[] others, bool isLong, long expected)
-        => LogTrimming.FindEnd(10, [.. others.Select(synced => new OtherCopy(synced, IsVoter: true)), .. isLong ? new[] { new OtherCopy(0, IsVoter: false) } : []], isLong).ShouldBe(expected);
+        => LogCompactor.GetCompactionPoint(10, [.. others.Select(synced => new ReplicaProgress(synced, IsVoter: true)), .. isLong ? new[] { new ReplicaProgress(0, IsVoter: false) } : []], isLong).ShouldBe(expected);
 
     private static RowKey Key(string name) => RowKeys.Bucket(name);
 
     private async Task ForgetAllAsync(ReplicatedRowStore store)
     {
         var last = (await store.ReadHeadAsync(Cancellation))!.Version;
-        await store.Copy.View.ReachAsync(last, Cancellation);
-        store.Copy.Sync().ShouldBe(last);
-        await _machines.Log.ForgetAsync(last, Cancellation);
+        await store.Replica.View.WaitForFileAsync(last, Cancellation);
+        store.Replica.Sync().ShouldBe(last);
+        await _machines.Log.CompactAsync(last, Cancellation);
     }
 
     private static async Task CommitAsync(ReplicatedRowStore store, string name, string? value)

@@ -12,7 +12,7 @@ public sealed class WritersAtOnceTests : IAsyncDisposable
 {
     private const int Writes = 60;
 
-    private readonly Machines _machines = new();
+    private readonly ReplicaNodes _machines = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -30,7 +30,7 @@ public sealed class WritersAtOnceTests : IAsyncDisposable
         // Two write all the time and name each other, until all who come later are done.
         using var done = CancellationTokenSource.CreateLinkedTokenSource(Token);
         var busy = Task.WhenAll(Enumerable.Range(0, 16).Select(client => WriteAsync(stores[client % 2], $"busy-{client}", int.MaxValue, done.Token)));
-        await Patience.UntilAsync(async () => (await stores[0].ListBucketsAsync(ownerId: null, "busy-", after: null, 10_000, Token)).Length > 200);
+        await TestTimeout.UntilAsync(async () => (await stores[0].ListBucketsAsync(ownerId: null, "busy-", after: null, 10_000, Token)).Length > 200);
         await Task.WhenAll(stores.Skip(2).Select((store, machine) => WriteAsync(store, $"machine-{machine}", Writes, Token)));
         await done.CancelAsync();
         await busy;

@@ -26,7 +26,7 @@ internal sealed class CrashDisk(string directory, History history, long moment)
     {
         var options = new TestServerOptions { DataDirectory = directory };
         options.Set("metadata.sqlite.path", MetadataPath(directory)).Set("encryption.root_key_file", RootKeyPath(directory));
-        await using (var store = await StoreOpening.OpenAsync(options.Load(ownedDirectory: null), options.ToEnvironment(), cancellationToken))
+        await using (var store = await StoreOpener.OpenAsync(options.Load(ownedDirectory: null), options.ToEnvironment(), cancellationToken))
         {
             await StoreAudit.CheckAsync(store, cancellationToken);
             await CheckSecretsAsync(store, cancellationToken);
@@ -48,7 +48,7 @@ internal sealed class CrashDisk(string directory, History history, long moment)
             var row = (await store.Metadata.FindCredentialAsync(told.AccessKey, cancellationToken)).ShouldNotBeNull($"{told.AccessKey} was told and is absent");
             var secret = store.RootKey.Unwrap(row.WrappedSecret.Span, StoreCredentialLookup.ContextOf(told.AccessKey));
             Encoding.UTF8.GetString(secret).ShouldBe(told.Secret, told.AccessKey);
-            store.RootKey.IsWrappedByIt(row.WrappedSecret.Span).ShouldBeTrue($"{told.AccessKey} needs a key that is not in force");
+            store.RootKey.IsWrappedByCurrentKey(row.WrappedSecret.Span).ShouldBeTrue($"{told.AccessKey} needs a key that is not in force");
         }
 
         var storeKeys = await store.Metadata.ListStoreKeysAsync(cancellationToken);
@@ -56,7 +56,7 @@ internal sealed class CrashDisk(string directory, History history, long moment)
         foreach (var row in storeKeys)
         {
             store.RootKey.Unwrap(row.WrappedKey.Span, StoreKeys.ContextOf(row.Id)).Length.ShouldBe(DataKey.SizeBytes);
-            store.RootKey.IsWrappedByIt(row.WrappedKey.Span).ShouldBeTrue($"key {row.Id} of the store needs a key that is not in force");
+            store.RootKey.IsWrappedByCurrentKey(row.WrappedKey.Span).ShouldBeTrue($"key {row.Id} of the store needs a key that is not in force");
         }
 
         var path = RootKeyPath(directory);

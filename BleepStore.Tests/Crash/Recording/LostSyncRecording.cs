@@ -35,7 +35,7 @@ internal static class LostSyncRecording
         else
         {
             await PutUntilItEndsAsync(changes, client, recorder, cancellationToken);
-            (await server.WaitForExitAsync(Patience.Limit, cancellationToken)).ShouldBe(ExitCodes.DurabilityLost);
+            (await server.WaitForExitAsync(TestTimeout.Limit, cancellationToken)).ShouldBe(ExitCodes.DurabilityLost);
         }
 
         recorder.HealSyncs();

@@ -229,14 +229,14 @@ internal sealed class RecordedVersionWorker(CrashClient client, FileRecorder rec
             () => SendAsync("PUT", "?versioning", $"<VersioningConfiguration><Status>{versioning}</Status></VersioningConfiguration>", cancellationToken));
 
     /// <summary>A request that does the same when it is made twice.</summary>
-    private async Task RepeatAsync(BucketVersions after, HttpStatusCode success, Func<Task<CrashAnswer>> send)
+    private async Task RepeatAsync(BucketVersions after, HttpStatusCode success, Func<Task<CrashResponse>> send)
     {
         _again = () => ChangeAsync(after, success, send);
         await _again();
         _again = null;
     }
 
-    private async Task ChangeAsync(BucketVersions after, HttpStatusCode success, Func<Task<CrashAnswer>> send)
+    private async Task ChangeAsync(BucketVersions after, HttpStatusCode success, Func<Task<CrashResponse>> send)
     {
         var start = recorder.Position;
         try
@@ -254,7 +254,7 @@ internal sealed class RecordedVersionWorker(CrashClient client, FileRecorder rec
     }
 
     /// <summary>Sends a document with its checksum.</summary>
-    private Task<CrashAnswer> SendAsync(string method, string target, string document, CancellationToken cancellationToken)
+    private Task<CrashResponse> SendAsync(string method, string target, string document, CancellationToken cancellationToken)
     {
         var body = Encoding.UTF8.GetBytes(document);
         var checksum = ("x-amz-checksum-sha256", Convert.ToBase64String(SHA256.HashData(body)));

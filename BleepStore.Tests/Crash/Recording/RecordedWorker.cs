@@ -102,7 +102,7 @@ internal sealed class RecordedWorker(int number, CrashClient client, FileRecorde
             [(key, content)], HttpStatusCode.OK, () => client.CompleteUploadAsync(key, id, isLarge ? parts : parts[1..], cancellationToken));
     }
 
-    private async Task ChangeAsync((string Key, byte[]? Content)[] changes, HttpStatusCode success, Func<Task<CrashAnswer>> send)
+    private async Task ChangeAsync((string Key, byte[]? Content)[] changes, HttpStatusCode success, Func<Task<CrashResponse>> send)
     {
         var start = recorder.Position;
         long? answered = null;

@@ -59,7 +59,7 @@ internal static class RotationRecording
 
         recorder.Kill();
         await Task.WhenAll(rotation, adding);
-        await server.WaitForExitAsync(Patience.Limit, cancellationToken);
+        await server.WaitForExitAsync(TestTimeout.Limit, cancellationToken);
         recorder.Spare();
     }
 
@@ -102,7 +102,7 @@ internal static class RotationRecording
     {
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
-        var exitCode = await CommandLineRun.RunAsync([.. arguments, "--url", server.AdminUrl!.ToString()], new Dictionary<string, string>(), output, errors);
+        var exitCode = await CommandLineApp.RunAsync([.. arguments, "--url", server.AdminUrl!.ToString()], new Dictionary<string, string>(), output, errors);
         return (exitCode, output.ToString());
     }
 }

@@ -69,12 +69,12 @@ internal sealed partial class KafkaMockCluster : IBroker
         var config = new ConsumerConfig { BootstrapServers = Addresses, GroupId = topic, EnableAutoCommit = false, EnablePartitionEof = true };
         using var consumer = new ConsumerBuilder<string, byte[]>(config).SetLogHandler((_, _) => { }).Build();
         using var admin = new DependentAdminClientBuilder(consumer.Handle).Build();
-        var partitions = admin.GetMetadata(topic, Patience.Limit).Topics.Single().Partitions;
+        var partitions = admin.GetMetadata(topic, TestTimeout.Limit).Topics.Single().Partitions;
         consumer.Assign(partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
         var received = new List<ReceivedEvent>();
         for (var left = partitions.Count; left > 0;)
         {
-            var result = consumer.Consume(Patience.Limit) ?? throw new TimeoutException($"{topic} has no end.");
+            var result = consumer.Consume(TestTimeout.Limit) ?? throw new TimeoutException($"{topic} has no end.");
             if (result.IsPartitionEOF)
                 left--;
             else

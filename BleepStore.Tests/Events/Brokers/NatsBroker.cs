@@ -10,7 +10,7 @@ internal sealed class NatsBroker : IBroker
 
     private readonly TemporaryDirectory _data = new();
     private readonly string _port = TestPorts.Allocate().ToString(CultureInfo.InvariantCulture);
-    private BrokerProcess _process;
+    private DaemonProcess _process;
 
     private NatsBroker() => _process = Launch();
 
@@ -45,7 +45,7 @@ internal sealed class NatsBroker : IBroker
         _data.Dispose();
     }
 
-    private BrokerProcess Launch() => new(new ToolCommand(Program, "--addr", "127.0.0.1", "--port", _port, "--jetstream", "--store_dir", _data.Path));
+    private DaemonProcess Launch() => new(new ToolCommand(Program, "--addr", "127.0.0.1", "--port", _port, "--jetstream", "--store_dir", _data.Path));
 
     private Task WaitAsync(CancellationToken cancellationToken) => _process.WaitForPortAsync(int.Parse(_port, CultureInfo.InvariantCulture), cancellationToken);
 }

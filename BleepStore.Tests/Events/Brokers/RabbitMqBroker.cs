@@ -12,8 +12,8 @@ internal sealed class RabbitMqBroker : IBroker
     private readonly int _port = TestPorts.Allocate();
     private readonly int _namesPort = TestPorts.Allocate();
     private readonly int _nodePort = TestPorts.Allocate();
-    private readonly BrokerProcess _names;
-    private BrokerProcess _process;
+    private readonly DaemonProcess _names;
+    private DaemonProcess _process;
 
     private RabbitMqBroker()
     {
@@ -28,7 +28,7 @@ internal sealed class RabbitMqBroker : IBroker
 
             """);
         File.WriteAllText(_data.Join("enabled_plugins"), "[].");
-        _names = new BrokerProcess(new ToolCommand("epmd", "-port", Text(_namesPort), "-address", "127.0.0.1"));
+        _names = new DaemonProcess(new ToolCommand("epmd", "-port", Text(_namesPort), "-address", "127.0.0.1"));
         _process = Launch();
     }
 
@@ -68,7 +68,7 @@ internal sealed class RabbitMqBroker : IBroker
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private BrokerProcess Launch() => new(new ToolCommand(Program)
+    private DaemonProcess Launch() => new(new ToolCommand(Program)
     {
         WorkingDirectory = _data.Path,
         Environment = new Dictionary<string, string>

@@ -11,7 +11,7 @@ internal sealed class RedisBroker : IBroker
 
     private readonly TemporaryDirectory _data = new();
     private readonly string[] _arguments;
-    private BrokerProcess _process;
+    private DaemonProcess _process;
 
     private RedisBroker(string[] arguments)
     {
@@ -63,7 +63,7 @@ internal sealed class RedisBroker : IBroker
         _data.Dispose();
     }
 
-    private BrokerProcess Launch() => new(new ToolCommand(
+    private DaemonProcess Launch() => new(new ToolCommand(
         "redis-server",
         [
             "--port", Port.ToString(CultureInfo.InvariantCulture), "--bind", "127.0.0.1", "--dir", _data.Path, "--appendonly", "yes", "--appendfsync", "always", "--save", "",

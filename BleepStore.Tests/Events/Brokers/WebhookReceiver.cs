@@ -10,7 +10,7 @@ internal sealed class WebhookReceiver : IBroker
 
     private readonly TemporaryDirectory _data = new();
     private readonly int _port = TestPorts.Allocate();
-    private BrokerProcess _process;
+    private DaemonProcess _process;
 
     private WebhookReceiver() => _process = Launch();
 
@@ -43,6 +43,6 @@ internal sealed class WebhookReceiver : IBroker
         _data.Dispose();
     }
 
-    private BrokerProcess Launch() => new(new ToolCommand(
+    private DaemonProcess Launch() => new(new ToolCommand(
         PythonReader.Python, PythonReader.PathOf("receive_webhooks.py"), _port.ToString(CultureInfo.InvariantCulture), _data.Path, Secret));
 }

@@ -8,13 +8,13 @@ namespace BleepStore.Tests.Metadata.Servers;
 internal sealed class EtcdServer : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-etcd-").FullName;
-    private readonly BrokerProcess _process;
+    private readonly DaemonProcess _process;
 
     private EtcdServer(string scheme, string[] flags)
     {
         Endpoint = new UriBuilder(Url(TestPorts.Allocate())) { Scheme = scheme }.Uri;
         var peer = Url(TestPorts.Allocate());
-        _process = new BrokerProcess(new ToolCommand(
+        _process = new DaemonProcess(new ToolCommand(
             "etcd",
             [
                 "--name", "test", "--data-dir", _directory, "--listen-client-urls", Text(Endpoint), "--advertise-client-urls", Text(Endpoint),

@@ -10,7 +10,7 @@ internal sealed class PostgresServer : IAsyncDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-postgres-").FullName;
     private readonly string _programs;
     private readonly bool _isDurable;
-    private BrokerProcess? _process;
+    private DaemonProcess? _process;
 
     private PostgresServer(string programs, bool isDurable) => (_programs, _isDurable) = (programs, isDurable);
 
@@ -49,7 +49,7 @@ internal sealed class PostgresServer : IAsyncDisposable
         // What is left of a killed server has to end first.
         for (var attempt = 0; ; attempt++)
         {
-            _process = new BrokerProcess(Command(
+            _process = new DaemonProcess(Command(
                 "postgres", ["-D", Database, "-h", "127.0.0.1", "-p", port, "-k", _directory, "-c", _isDurable ? "fsync=on" : "fsync=off", "-c", "max_connections=300"]));
             try
             {

@@ -29,7 +29,7 @@ public sealed class AwsApiHost() : ApiHost(TestEngines.Memory)
 }
 
 /// <summary>What the API promises of objects, over blobs at an S3 server.</summary>
-public sealed class AwsObjectReadTests(AwsApiHost fixture) : ObjectReadTests(fixture), IClassFixture<AwsApiHost>;
+public sealed class AwsObjectReadTests(AwsApiHost fixture) : ObjectReadHandlerTests(fixture), IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>
 public sealed class AwsObjectWriteTests(AwsApiHost fixture) : ObjectWriteTests(fixture), IClassFixture<AwsApiHost>;

@@ -140,7 +140,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
                 ["BLEEPSTORE__STORAGE__AWS__SECRET_ACCESS_KEY"] = secret ?? upstream.Server.SecretKey,
             },
         });
-        (await server.WaitForExitAsync(Patience.Limit, Token)).ShouldBe(ExitCodes.StoreUnavailable);
+        (await server.WaitForExitAsync(TestTimeout.Limit, Token)).ShouldBe(ExitCodes.StoreUnavailable);
         server.Log.Tail(10).ShouldContain(reason);
     }
 
@@ -198,7 +198,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
         environment["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(server.DataDirectory, "metadata.db");
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
-        var exitCode = await CommandLineRun.RunAsync([command], environment, output, errors);
+        var exitCode = await CommandLineApp.RunAsync([command], environment, output, errors);
         return (exitCode, output.ToString() + errors);
     }
 }

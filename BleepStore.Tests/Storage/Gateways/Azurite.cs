@@ -22,9 +22,9 @@ public sealed class Azurite : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         // A fixture cannot skip tests, so each test calls Require.
-        if (ScriptedServer.IsInstalled)
+        if (NodeEmulator.IsInstalled)
         {
-            Port = (await SharedDatabases.GetAzuriteAsync()).Port;
+            Port = (await SharedServers.GetAzuriteAsync()).Port;
             await new BlobContainerClient(ConnectionString, Container).CreateAsync(cancellationToken: TestContext.Current.CancellationToken);
         }
     }

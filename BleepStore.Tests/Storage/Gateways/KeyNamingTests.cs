@@ -114,7 +114,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
     {
         _provider = await ConnectAsync(_prefix);
         var storage = await GatewayObjectStorage.OpenAsync(
-            await ConnectAsync(_prefix), Token, new ProviderPatience { Settling = TimeSpan.Zero }, naming: ObjectNaming.Key);
+            await ConnectAsync(_prefix), Token, new ProviderTimeouts { InFlightGrace = TimeSpan.Zero }, naming: ObjectNaming.Key);
         await storage.ClaimAsync(new string('b', 32), 1, Token);
         return storage;
     }

@@ -50,7 +50,7 @@ internal static class ProcessClient
         await ShouldHaveAsync(again, "small", 5000);
 
         // The sweep lists what is there, which nothing else does.
-        await Patience.UntilAsync(() =>
+        await TestTimeout.UntilAsync(() =>
         {
             server.HasExited.ShouldBeFalse();
             server.Log.Tail(200).ShouldNotContain("Background sweep failed");

@@ -129,5 +129,5 @@ public abstract class ProviderContract : ObjectStorageContract
     }
 
     private async ValueTask<GatewayObjectStorage> OpenAsync(string? prefix = null)
-        => await GatewayObjectStorage.OpenAsync(await ConnectAsync(prefix ?? _prefix), Token, new ProviderPatience { Settling = TimeSpan.Zero });
+        => await GatewayObjectStorage.OpenAsync(await ConnectAsync(prefix ?? _prefix), Token, new ProviderTimeouts { InFlightGrace = TimeSpan.Zero });
 }

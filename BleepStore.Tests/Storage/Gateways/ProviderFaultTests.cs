@@ -6,9 +6,9 @@ namespace BleepStore.Tests.Storage.Gateways;
 /// <summary>A provider that is slow, busy, breaks off or goes away: every call ends, nothing is half-written, and it goes on without a restart.</summary>
 public abstract class ProviderFaultTests : IAsyncLifetime
 {
-    private const int Large = (2 * BlobUpload.UsualPart) + 12_345;
+    private const int Large = (2 * BlobUpload.DefaultPartSize) + 12_345;
 
-    private static readonly ProviderPatience Short = new() { Attempts = 4, Pause = TimeSpan.FromMilliseconds(5), Settling = TimeSpan.Zero };
+    private static readonly ProviderTimeouts Short = new() { Attempts = 4, RetryDelay = TimeSpan.FromMilliseconds(5), InFlightGrace = TimeSpan.Zero };
 
     private readonly BlobIdSource _ids = new(node: 0, boot: 1);
     private FaultProxy _proxy = null!;
@@ -134,13 +134,13 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     public async Task A_provider_that_never_answers_is_not_waited_for()
     {
         var blob = await WriteAsync(100_000);
-        var calls = new ProviderCalls(_provider, Short with { Attempts = 2, Stall = TimeSpan.FromMilliseconds(200) }, TimeProvider.System);
+        var calls = new ProviderRetryPolicy(_provider, Short with { Attempts = 2, Idle = TimeSpan.FromMilliseconds(200) }, TimeProvider.System);
         _proxy.Mode = ProviderFaultMode.Silent;
         await Should.ThrowAsync<StorageUnavailableException>(
             async () => await ProviderReadStream.OpenAsync(_provider, calls, blob, ObjectLocator.Of(blob), 0, 1, Token));
         var id = _ids.Next();
         await Should.ThrowAsync<StorageUnavailableException>(
-            async () => await new BlobUpload(_provider, calls, new NewObject(id.ToString()), new FramedSeal(id), Large).RunAsync(new TestSource(Large), Token));
+            async () => await new BlobUpload(_provider, calls, new NewObject(id.ToString()), new FramedEncoder(id), Large).RunAsync(new TestSource(Large), Token));
 
         _proxy.Mode = ProviderFaultMode.None;
         await ShouldReadAsync(blob);

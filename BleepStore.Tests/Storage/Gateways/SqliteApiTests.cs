@@ -25,7 +25,7 @@ public sealed class SqliteApiHost() : ApiHost(TestEngines.Memory)
 }
 
 /// <summary>What the API promises of objects, over blobs in a database.</summary>
-public sealed class SqliteObjectReadTests(SqliteApiHost fixture) : ObjectReadTests(fixture), IClassFixture<SqliteApiHost>;
+public sealed class SqliteObjectReadTests(SqliteApiHost fixture) : ObjectReadHandlerTests(fixture), IClassFixture<SqliteApiHost>;
 
 /// <inheritdoc cref="SqliteObjectReadTests"/>
 public sealed class SqliteCopyTests(SqliteApiHost fixture) : CopyTests(fixture), IClassFixture<SqliteApiHost>;

@@ -11,7 +11,7 @@ namespace BleepStore.Tests.Storage.Gateways;
 /// <summary>Blobs in a database.</summary>
 public sealed class SqliteStorageTests : ObjectStorageContract
 {
-    private const int Large = (2 * BlobUpload.UsualPart) + 100_000;
+    private const int Large = (2 * BlobUpload.DefaultPartSize) + 100_000;
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -102,7 +102,7 @@ public sealed class SqliteStorageTests : ObjectStorageContract
             ["BLEEPSTORE__STORAGE__SQLITE__PATH"] = path,
             ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(server.DataDirectory, "metadata.db"),
         };
-        (await CommandLineRun.RunAsync(["fsck", "--deep"], environment, output, errors)).ShouldBe(ExitCodes.Success, output.ToString() + errors);
+        (await CommandLineApp.RunAsync(["fsck", "--deep"], environment, output, errors)).ShouldBe(ExitCodes.Success, output.ToString() + errors);
         output.ToString().ShouldNotContain("blob-orphan");
     }
 

@@ -179,7 +179,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
 }
 
 /// <summary>A large blob costs no memory. Alone, because it watches the whole process.</summary>
-[Collection(nameof(AloneDefinition))]
+[Collection(nameof(NonParallelStorage))]
 public sealed class LocalMemoryTests
 {
     [Fact]
@@ -201,5 +201,5 @@ public sealed class LocalMemoryTests
 }
 
 /// <summary>Tests that nothing else may run beside.</summary>
-[CollectionDefinition(nameof(AloneDefinition), DisableParallelization = true)]
-public sealed class AloneDefinition;
+[CollectionDefinition(nameof(NonParallelStorage), DisableParallelization = true)]
+public sealed class NonParallelStorage;

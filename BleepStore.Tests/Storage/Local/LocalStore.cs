@@ -45,7 +45,7 @@ internal sealed class LocalStore : IAsyncDisposable
     public (string Path, long Offset) PackOf(StoredBlob blob)
     {
         PackLocator.TryParse(blob.Locator, out var locator).ShouldBeTrue();
-        return (Path.Combine(Root, "packs", locator.Pack.ToString("x16", CultureInfo.InvariantCulture) + ".pack"), locator.Home);
+        return (Path.Combine(Root, "packs", locator.Pack.ToString("x16", CultureInfo.InvariantCulture) + ".pack"), locator.OriginalOffset);
     }
 
     public string[] PackFiles() => [.. Directory.GetFiles(Path.Combine(Root, "packs"), "*.pack").Order(StringComparer.Ordinal)];

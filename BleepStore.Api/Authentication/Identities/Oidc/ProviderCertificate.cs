@@ -7,12 +7,12 @@ namespace BleepStore.Api.Authentication.Identities.Oidc;
 /// <summary>Validates a provider's TLS certificate against the system CAs, falling back to the registered thumbprints as AWS does.</summary>
 internal static class ProviderCertificate
 {
-    public static bool IsRight(X509Certificate? certificate, X509Chain? presented, SslPolicyErrors errors, ImmutableArray<string> thumbprints)
+    public static bool IsValid(X509Certificate? certificate, X509Chain? presented, SslPolicyErrors errors, ImmutableArray<string> thumbprints)
         => errors == SslPolicyErrors.None
-            || (errors == SslPolicyErrors.RemoteCertificateChainErrors && certificate is X509Certificate2 server && IsVouchedFor(server, presented, thumbprints));
+            || (errors == SslPolicyErrors.RemoteCertificateChainErrors && certificate is X509Certificate2 server && ChainsToThumbprint(server, presented, thumbprints));
 
     // Build the chain before matching thumbprints, because a server can send unrelated certificates.
-    private static bool IsVouchedFor(X509Certificate2 server, X509Chain? presented, ImmutableArray<string> thumbprints)
+    private static bool ChainsToThumbprint(X509Certificate2 server, X509Chain? presented, ImmutableArray<string> thumbprints)
     {
         using var chain = new X509Chain();
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;

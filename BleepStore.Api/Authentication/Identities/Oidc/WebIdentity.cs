@@ -10,7 +10,7 @@ namespace BleepStore.Api.Authentication.Identities.Oidc;
 internal sealed record WebIdentity(string Provider, string ProviderName, FrozenDictionary<string, ImmutableArray<string>> Claims)
 {
     /// <summary>The claims that remain available to policies during the session, as on AWS.</summary>
-    private static readonly string[] Kept = ["sub", "aud", "amr"];
+    private static readonly string[] SessionClaims = ["sub", "aud", "amr"];
 
     private string Prefix => field ??= ProviderName + ":";
 
@@ -23,7 +23,7 @@ internal sealed record WebIdentity(string Provider, string ProviderName, FrozenD
             : [];
 
     /// <summary>Returns a copy with only the claims that a session retains.</summary>
-    public WebIdentity ForSession() => this with { Claims = ToClaims(Claims.Where(claim => Kept.Contains(claim.Key, StringComparer.OrdinalIgnoreCase))) };
+    public WebIdentity ForSession() => this with { Claims = ToClaims(Claims.Where(claim => SessionClaims.Contains(claim.Key, StringComparer.OrdinalIgnoreCase))) };
 
     /// <summary>Builds a case-insensitive lookup, because condition keys are case-insensitive.</summary>
     public static FrozenDictionary<string, ImmutableArray<string>> ToClaims(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> claims)

@@ -6,7 +6,7 @@ using System.Text.Json;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>A parsed but unverified JWT. <see cref="WebIdentityTokens"/> verifies it.</summary>
+/// <summary>A parsed but unverified JWT. <see cref="WebIdentityValidator"/> verifies it.</summary>
 internal sealed class WebIdentityToken
 {
     private static readonly JsonDocumentOptions Options = new() { AllowDuplicateProperties = false, MaxDepth = 16 };
@@ -41,7 +41,7 @@ internal sealed class WebIdentityToken
         {
             if (text.Split('.') is not [{ Length: > 0 } header, { Length: > 0 } payload, _])
             {
-                throw NoToken();
+                throw Malformed();
             }
 
             var head = Read(header);
@@ -50,14 +50,14 @@ internal sealed class WebIdentityToken
         }
         catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
         {
-            throw NoToken(e);
+            throw Malformed(e);
         }
     }
 
     /// <summary>Validates the <c>exp</c>, <c>nbf</c> and <c>iat</c> claims.</summary>
     /// <param name="skew">The allowed clock skew.</param>
     /// <exception cref="WebIdentityException">The token has expired, is not yet valid, or has no expiration.</exception>
-    public void CheckTime(DateTimeOffset now, TimeSpan skew)
+    public void ValidateLifetime(DateTimeOffset now, TimeSpan skew)
     {
         var seconds = now.ToUnixTimeSeconds();
         var expires = FindTime("exp") ?? throw Missing("exp");
@@ -85,8 +85,8 @@ internal sealed class WebIdentityToken
         var audiences = _payload.TryGetProperty("aud", out var aud) ? ValuesOf(aud) : throw Missing("aud");
 
         // The authorized party (azp), if present, takes precedence over aud.
-        ImmutableArray<string> asked = _payload.TryGetProperty("azp", out var azp) && ValuesOf(azp) is [{ Length: > 0 } party] ? [party] : audiences;
-        var registered = asked.RemoveAll(audience => !clientIds.Contains(audience));
+        ImmutableArray<string> candidates = _payload.TryGetProperty("azp", out var azp) && ValuesOf(azp) is [{ Length: > 0 } party] ? [party] : audiences;
+        var registered = candidates.RemoveAll(audience => !clientIds.Contains(audience));
         return registered.IsEmpty
             ? throw new WebIdentityException(WebIdentityFault.Invalid, "Incorrect token audience")
             : WebIdentity.ToClaims(_payload.EnumerateObject()
@@ -97,7 +97,7 @@ internal sealed class WebIdentityToken
                 .Where(claim => !claim.Value.IsEmpty));
     }
 
-    private static JsonElement Read(string part) => JsonElement.Parse(Base64Url.DecodeFromChars(part), Options) is { ValueKind: JsonValueKind.Object } element ? element : throw NoToken();
+    private static JsonElement Read(string part) => JsonElement.Parse(Base64Url.DecodeFromChars(part), Options) is { ValueKind: JsonValueKind.Object } element ? element : throw Malformed();
 
     private static ImmutableArray<string> ValuesOf(JsonElement value) => value.ValueKind switch
     {
@@ -119,6 +119,6 @@ internal sealed class WebIdentityToken
 
     private static WebIdentityException Missing(string claim) => new(WebIdentityFault.Invalid, $"Missing a required claim: {claim}");
 
-    private static WebIdentityException NoToken(Exception? innerException = null) => new(
+    private static WebIdentityException Malformed(Exception? innerException = null) => new(
         WebIdentityFault.Invalid, "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)", innerException);
 }

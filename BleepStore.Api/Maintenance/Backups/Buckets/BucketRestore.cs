@@ -74,7 +74,7 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
             }
             catch (InvalidDataException e)
             {
-                var place = new Place(context.Settings.Bucket, version.Record.Key, version.Record.VersionId);
+                var place = new ObjectLocation(context.Settings.Bucket, version.Record.Key, version.Record.VersionId);
                 context.Progress.Report(new Finding(FindingKind.BlobUnreadable, place, $"not restored: {e.Message}"));
             }
         }

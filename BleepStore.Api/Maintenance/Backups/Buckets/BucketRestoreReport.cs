@@ -6,7 +6,7 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 /// <summary>What a bucket restore has done so far, or would do in a dry run. The counts are object versions.</summary>
 /// <param name="Unchanged">Versions that the store already has.</param>
 /// <param name="Conflicts">Versions that were skipped because the store has different data under their key.</param>
-/// <param name="ConflictKeys">The keys of the first <see cref="CheckRun.MaxKept"/> conflicts.</param>
+/// <param name="ConflictKeys">The keys of the first <see cref="CheckRun.MaxRetainedFindings"/> conflicts.</param>
 internal sealed record BucketRestoreResult(bool DryRun, long Restored, long RestoredBytes, long Unchanged, long Conflicts, string[] ConflictKeys, string[] Notes)
 {
     /// <summary>Identifies the line in <c>--json</c> output.</summary>
@@ -40,7 +40,7 @@ internal sealed class BucketRestoreReport(string target, bool isDryRun)
 
     public void AddConflict(string key)
     {
-        if (Interlocked.Increment(ref _conflicts) <= CheckRun.MaxKept)
+        if (Interlocked.Increment(ref _conflicts) <= CheckRun.MaxRetainedFindings)
         {
             _conflictKeys.Enqueue(key);
         }

@@ -35,7 +35,7 @@ internal sealed class RestoreKeys(ObjectKeys keys, StoreKeys storeKeys, RootKey 
     {
         try
         {
-            return await keys.FindOwnAsync(record, cancellationToken) is not null;
+            return await keys.FindServerManagedAsync(record, cancellationToken) is not null;
         }
         catch (InvalidDataException)
         {

@@ -84,7 +84,7 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
 
         var stored = BlobWriter.ToBlob(segment);
         await using Stream content = segment.Kind == SegmentKind.Inline
-            ? new MemoryStream(InlineBody.Open(stored.Id, row.InlineBody, stored.Length).ToArray())
+            ? new MemoryStream(InlineBody.Verify(stored.Id, row.InlineBody, stored.Length).ToArray())
             : new BackupBlobStream(catalog, BackupBlob.Of(row, segment, format));
 
         // A gateway may name a blob after its key only if the blob is the current object in plaintext.

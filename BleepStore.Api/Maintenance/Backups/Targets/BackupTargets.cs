@@ -22,7 +22,7 @@ internal static class BackupTargets
 
     /// <summary>Rejects a folder that contains, or is inside, one of the store's directories.</summary>
     /// <exception cref="BackupTargetException">The folders overlap.</exception>
-    public static void RequireApart(string name, params IEnumerable<string> directories)
+    public static void RequireNoOverlap(string name, params IEnumerable<string> directories)
     {
         if (IsS3(name))
         {

@@ -15,7 +15,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, string? Acc
     private const string DefaultRegion = "us-east-1";
 
     /// <summary>Self-refreshing credentials from a profile, or null to use the static keys.</summary>
-    public AWSCredentials? Renewed { get; init; }
+    public AWSCredentials? RefreshingCredentials { get; init; }
 
     /// <summary>
     /// Resolves the settings in the same order as the AWS CLI: explicit arguments, environment variables, then the profile. The instance metadata
@@ -44,7 +44,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, string? Acc
         }
 
         var keys = found.GetCredentials();
-        return access with { AccessKey = keys.AccessKey, SecretKey = keys.SecretKey, SessionToken = keys.UseToken ? keys.Token : null, Renewed = found };
+        return access with { AccessKey = keys.AccessKey, SecretKey = keys.SecretKey, SessionToken = keys.UseToken ? keys.Token : null, RefreshingCredentials = found };
     }
 
     /// <summary>Creates a client without sending a request.</summary>
@@ -61,7 +61,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, string? Acc
     public AWSCredentials GetCredentials(string service)
         => AccessKey is null || SecretKey is null
             ? throw new BackupTargetException($"No credentials were found for {service}. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE.")
-            : Renewed ?? (SessionToken is { } token ? new SessionAWSCredentials(AccessKey, SecretKey, token) : new BasicAWSCredentials(AccessKey, SecretKey));
+            : RefreshingCredentials ?? (SessionToken is { } token ? new SessionAWSCredentials(AccessKey, SecretKey, token) : new BasicAWSCredentials(AccessKey, SecretKey));
 
     /// <summary>Omits the secrets.</summary>
     public override string ToString() => $"{AccessKey} at {EndpointUrl ?? "AWS"}";

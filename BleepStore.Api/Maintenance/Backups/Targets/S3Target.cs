@@ -124,7 +124,7 @@ internal sealed class S3Target : IBackupTarget
     }
 
     /// <summary>Exposes memory as a stream without copying it. It is seekable so that the SDK can retry.</summary>
-    private sealed class ReadOnlyContent(ReadOnlyMemory<byte> content) : ForwardStream
+    private sealed class ReadOnlyContent(ReadOnlyMemory<byte> content) : ReadOnlyStream
     {
         private int _position;
 

@@ -16,21 +16,21 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
 
     public IEnumerable<QueryAction> Actions =>
     [
-        Of("CreateAccessKey", CreateAsync),
-        Of("ListAccessKeys", ListAsync),
-        Of("UpdateAccessKey", UpdateAsync) with { HasResult = false },
-        Of("DeleteAccessKey", DeleteAsync) with { HasResult = false },
+        Define("CreateAccessKey", CreateAsync),
+        Define("ListAccessKeys", ListAsync),
+        Define("UpdateAccessKey", UpdateAsync) with { HasResult = false },
+        Define("DeleteAccessKey", DeleteAsync) with { HasResult = false },
     ];
 
-    private static QueryAction Of(string name, QueryHandler handler)
+    private static QueryAction Define(string name, QueryHandler handler)
         => new(QueryService.Iam, name, handler) { Kind = IdentityKind.User, Parameter = Name };
 
-    private async ValueTask<QueryAnswer> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var (kind, name) = OwnerOf(request);
         if (await metadata.FindIdentityAsync(request.AccountId, kind, name, cancellationToken) is not { } owner)
         {
-            return IamWords.NoSuch(IdentityKind.User, name);
+            return IamConventions.NotFound(IdentityKind.User, name);
         }
 
         var (credential, secret) = credentials.Generate(owner, request.Caller.DisplayName);
@@ -39,14 +39,14 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
         if (status != IdentityStatus.Done)
         {
             return status == IdentityStatus.LimitExceeded
-                ? QueryErrors.LimitExceeded.Because($"Cannot exceed quota for AccessKeysPerUser: {IamLimits.MaxAccessKeys}")
-                : IamWords.ErrorOf(status, IdentityKind.User, name)!;
+                ? QueryErrors.LimitExceeded.WithMessage($"Cannot exceed quota for AccessKeysPerUser: {IamLimits.MaxAccessKeys}")
+                : IamConventions.ToError(status, IdentityKind.User, name)!;
         }
 
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Start("AccessKey");
-            xml.Element("UserName", NameShown(request, owner));
+            xml.Element("UserName", GetDisplayName(request, owner));
             xml.Element(KeyId, credential.AccessKey);
             xml.Element("Status", "Active");
             xml.Element("SecretAccessKey", secret);
@@ -55,12 +55,12 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
         });
     }
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var (kind, name) = OwnerOf(request);
         if (await metadata.FindIdentityAsync(request.AccountId, kind, name, cancellationToken) is not { } owner)
         {
-            return IamWords.NoSuch(IdentityKind.User, name);
+            return IamConventions.NotFound(IdentityKind.User, name);
         }
 
         var keys = new List<CredentialRecord>();
@@ -72,12 +72,12 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
             }
         }
 
-        var (page, next) = IdentityPages.Page(request, keys, key => key.AccessKey);
-        return QueryAnswer.Of(xml =>
+        var (page, next) = IamPaginator.Page(request, keys, key => key.AccessKey);
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("AccessKeyMetadata", page, (member, key) =>
             {
-                member.Element("UserName", NameShown(request, owner));
+                member.Element("UserName", GetDisplayName(request, owner));
                 member.Element(KeyId, key.AccessKey);
                 member.Element("Status", key.Active ? "Active" : "Inactive");
                 member.Time("CreateDate", key.CreatedAt);
@@ -86,7 +86,7 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
         });
     }
 
-    private async ValueTask<QueryAnswer> UpdateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> UpdateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var status = request.Get("Status");
         if (status is not ("Active" or "Inactive"))
@@ -96,16 +96,16 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
 
         var credential = await GetKeyAsync(request, cancellationToken);
         return await credentials.SetActiveAsync(credential, status == "Active", cancellationToken) is { } conflict
-            ? QueryErrors.UnmodifiableEntity.Because(conflict)
-            : QueryAnswer.Done;
+            ? QueryErrors.UnmodifiableEntity.WithMessage(conflict)
+            : QueryResponse.Success;
     }
 
-    private async ValueTask<QueryAnswer> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var credential = await GetKeyAsync(request, cancellationToken);
         return await credentials.DeleteAsync(credential, cancellationToken) is { } conflict
-            ? QueryErrors.UnmodifiableEntity.Because(conflict)
-            : QueryAnswer.Done;
+            ? QueryErrors.UnmodifiableEntity.WithMessage(conflict)
+            : QueryResponse.Success;
     }
 
     private async ValueTask<CredentialRecord> GetKeyAsync(QueryRequest request, CancellationToken cancellationToken)
@@ -118,19 +118,19 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
         }
 
         var owner = await metadata.FindIdentityAsync(request.AccountId, kind, name, cancellationToken)
-            ?? throw new QueryException(IamWords.NoSuch(IdentityKind.User, name));
+            ?? throw new QueryException(IamConventions.NotFound(IdentityKind.User, name));
         return owner.AccessKeys.Contains(accessKey) && await metadata.FindCredentialAsync(accessKey, cancellationToken) is { } credential
             ? credential
-            : throw new QueryException(QueryErrors.NoSuchEntity.Because($"The Access Key with id {accessKey} cannot be found."));
+            : throw new QueryException(QueryErrors.NoSuchEntity.WithMessage($"The Access Key with id {accessKey} cannot be found."));
     }
 
     // UserName defaults to the caller, which may be the account root.
     private static (IdentityKind Kind, string Name) OwnerOf(QueryRequest request)
         => request.FindName(Name) is { } name ? (IdentityKind.User, name)
             : request.Caller.User is { } user ? (IdentityKind.User, user)
-            : request.Caller.HasAccountRights ? (IdentityKind.AccountRoot, "")
-            : throw new QueryException(QueryErrors.ValidationError.Because("Must specify userName when calling with non-User credentials"));
+            : request.Caller.HasFullAccountAccess ? (IdentityKind.AccountRoot, "")
+            : throw new QueryException(QueryErrors.ValidationError.WithMessage("Must specify userName when calling with non-User credentials"));
 
-    private static string NameShown(QueryRequest request, IdentityRecord owner)
+    private static string GetDisplayName(QueryRequest request, IdentityRecord owner)
         => owner.Kind == IdentityKind.User ? owner.Name : request.Caller.DisplayName;
 }

@@ -14,14 +14,14 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
     ];
 
     // Account aliases are not supported.
-    private static ValueTask<QueryAnswer> ListAliasesAsync(QueryRequest request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(QueryAnswer.Of(xml =>
+    private static ValueTask<QueryResponse> ListAliasesAsync(QueryRequest request, CancellationToken cancellationToken)
+        => ValueTask.FromResult(QueryResponse.FromXml(xml =>
         {
             xml.Members("AccountAliases", Array.Empty<string>(), static (member, alias) => member.Text(alias));
             xml.Page(nextMarker: null);
         }));
 
-    private async ValueTask<QueryAnswer> SummarizeAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> SummarizeAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policies = await CountAsync(IdentityKind.Policy);
         var root = await metadata.FindIdentityAsync(request.AccountId, IdentityKind.AccountRoot, "", cancellationToken);
@@ -35,9 +35,9 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
             ("Providers", await CountAsync(IdentityKind.OidcProvider)),
             ("AccountAccessKeysPresent", root is { AccessKeys.IsEmpty: false } ? 1 : 0),
             .. Quotas,
-            .. Absent,
+            .. UnsupportedResources,
         ];
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Start("SummaryMap");
             foreach (var (key, value) in summary)
@@ -58,7 +58,7 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
     private static readonly (string Key, int Value)[] Quotas =
     [
         ("UsersQuota", IamLimits.MaxUsers), ("GroupsQuota", IamLimits.MaxGroups), ("RolesQuota", IamLimits.MaxRoles), ("PoliciesQuota", IamLimits.MaxPolicies),
-        ("AccessKeysPerUserQuota", IamLimits.MaxAccessKeys), ("GroupsPerUserQuota", IamLimits.MaxGroupsOfUser),
+        ("AccessKeysPerUserQuota", IamLimits.MaxAccessKeys), ("GroupsPerUserQuota", IamLimits.MaxGroupsPerUser),
         ("AttachedPoliciesPerUserQuota", IamLimits.MaxAttachedPolicies), ("AttachedPoliciesPerGroupQuota", IamLimits.MaxAttachedPolicies),
         ("AttachedPoliciesPerRoleQuota", IamLimits.MaxAttachedPolicies), ("UserPolicySizeQuota", IamLimits.MaxUserPolicyCharacters),
         ("GroupPolicySizeQuota", IamLimits.MaxGroupPolicyCharacters), ("RolePolicySizeQuota", IamLimits.MaxRolePolicyCharacters),
@@ -70,7 +70,7 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
     ];
 
     // Unsupported resources still report AWS quotas, because quota monitors would alert on 0 of 0.
-    private static readonly (string Key, int Value)[] Absent =
+    private static readonly (string Key, int Value)[] UnsupportedResources =
     [
         ("MFADevices", 0), ("MFADevicesInUse", 0), ("AccountMFAEnabled", 0), ("AccountPasswordPresent", 0), ("AccountSigningCertificatesPresent", 0),
         ("SigningCertificatesPerUserQuota", 2), ("ServerCertificates", 0), ("ServerCertificatesQuota", 20), ("InstanceProfiles", 0),

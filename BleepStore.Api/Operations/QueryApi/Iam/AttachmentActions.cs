@@ -12,56 +12,56 @@ namespace BleepStore.Api.Operations.QueryApi.Iam;
 internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider time) : IQueryActions
 {
     public IEnumerable<QueryAction> Actions
-        => Holders.SelectMany(holder => new[]
+        => EntityTypes.SelectMany(entityType => new[]
         {
-            Of($"Attach{holder.Word}Policy", holder, AttachAsync) with { HasResult = false },
-            Of($"Detach{holder.Word}Policy", holder, DetachAsync) with { HasResult = false },
-            Of($"ListAttached{holder.Word}Policies", holder, ListAsync),
+            Define($"Attach{entityType.TypeName}Policy", entityType, AttachAsync) with { HasResult = false },
+            Define($"Detach{entityType.TypeName}Policy", entityType, DetachAsync) with { HasResult = false },
+            Define($"ListAttached{entityType.TypeName}Policies", entityType, ListAsync),
         }).Append(new QueryAction(QueryService.Iam, "ListEntitiesForPolicy", ListEntitiesAsync) { Kind = IdentityKind.Policy, Parameter = "PolicyArn" });
 
-    private static ImmutableArray<Holder> Holders => [Holder.Group, Holder.Role, Holder.User];
+    private static ImmutableArray<IamEntityType> EntityTypes => [IamEntityType.Group, IamEntityType.Role, IamEntityType.User];
 
-    private static QueryAction Of(string name, Holder holder, Func<QueryRequest, Holder, CancellationToken, ValueTask<QueryAnswer>> handler)
-        => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, holder, cancellationToken))
+    private static QueryAction Define(string name, IamEntityType entityType, Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler)
+        => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entityType, cancellationToken))
         {
-            Kind = holder.Kind,
-            Parameter = holder.Parameter,
+            Kind = entityType.Kind,
+            Parameter = entityType.Parameter,
         };
 
-    private async ValueTask<QueryAnswer> AttachAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> AttachAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
-        var name = request.GetName(holder.Parameter);
+        var name = request.GetName(entityType.Parameter);
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);
-        var change = new AttachPolicy(policy.Arn, ManagedPolicy.OwnNameOf(policy.Arn), IamLimits.MaxAttachedPolicies);
-        return await ChangeAsync(request, holder, name, change, cancellationToken) switch
+        var change = new AttachPolicy(policy.Arn, ManagedPolicy.FindCustomerManagedName(policy.Arn), IamLimits.MaxAttachedPolicies);
+        return await ChangeAsync(request, entityType, name, change, cancellationToken) switch
         {
-            IdentityStatus.LimitExceeded => QueryErrors.LimitExceeded.Because(
-                $"Cannot exceed quota for PoliciesPer{holder.Word}: {IamLimits.MaxAttachedPolicies}"),
-            var status => Answer(status, holder, name, policy),
+            IdentityStatus.LimitExceeded => QueryErrors.LimitExceeded.WithMessage(
+                $"Cannot exceed quota for PoliciesPer{entityType.TypeName}: {IamLimits.MaxAttachedPolicies}"),
+            var status => CreateResponse(status, entityType, name, policy),
         };
     }
 
-    private async ValueTask<QueryAnswer> DetachAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> DetachAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
-        var name = request.GetName(holder.Parameter);
+        var name = request.GetName(entityType.Parameter);
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);
-        var status = await ChangeAsync(request, holder, name, new DetachPolicy(policy.Arn, ManagedPolicy.OwnNameOf(policy.Arn)), cancellationToken);
-        return Answer(status, holder, name, policy);
+        var status = await ChangeAsync(request, entityType, name, new DetachPolicy(policy.Arn, ManagedPolicy.FindCustomerManagedName(policy.Arn)), cancellationToken);
+        return CreateResponse(status, entityType, name, policy);
     }
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
-        var name = request.GetName(holder.Parameter);
+        var name = request.GetName(entityType.Parameter);
         var prefix = request.FindPathPrefix();
-        if (await metadata.FindIdentityAsync(request.AccountId, holder.Kind, name, cancellationToken) is not { } identity)
+        if (await metadata.FindIdentityAsync(request.AccountId, entityType.Kind, name, cancellationToken) is not { } identity)
         {
-            return IamWords.NoSuch(holder.Kind, name);
+            return IamConventions.NotFound(entityType.Kind, name);
         }
 
         var attached = identity.AttachedPolicies.Select(arn => (Arn: arn, Parsed: IdentityArn.TryParse(arn)))
             .Where(policy => policy.Parsed is { } parsed && parsed.Path.StartsWith(prefix, StringComparison.Ordinal));
-        var (page, next) = IdentityPages.Page(request, attached, policy => policy.Arn);
-        return QueryAnswer.Of(xml =>
+        var (page, next) = IamPaginator.Page(request, attached, policy => policy.Arn);
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("AttachedPolicies", page, static (member, policy) =>
             {
@@ -73,7 +73,7 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
     }
 
     // Attachments are stored on each identity. This action is rare, so it scans all identities for every page.
-    private async ValueTask<QueryAnswer> ListEntitiesAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListEntitiesAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);
         var (filter, prefix) = (request.Find("EntityFilter"), request.FindPathPrefix());
@@ -84,21 +84,21 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
         }
 
         var attached = new List<IdentityRecord>();
-        foreach (var holder in Holders.Where(holder => filter is null or "LocalManagedPolicy" or "AWSManagedPolicy" || filter == holder.Word))
+        foreach (var entityType in EntityTypes.Where(entityType => filter is null or "LocalManagedPolicy" or "AWSManagedPolicy" || filter == entityType.TypeName))
         {
-            var all = await metadata.ListIdentitiesAsync(request.AccountId, holder.Kind, after: null, int.MaxValue, cancellationToken);
+            var all = await metadata.ListIdentitiesAsync(request.AccountId, entityType.Kind, after: null, int.MaxValue, cancellationToken);
             attached.AddRange(all.Where(identity => identity.AttachedPolicies.Contains(policy.Arn) && identity.Path.StartsWith(prefix, StringComparison.Ordinal)));
         }
 
-        var (page, next) = IdentityPages.Page(request, attached, identity => $"{IamWords.NameOf(identity.Kind)}/{identity.Name}");
-        return QueryAnswer.Of(xml =>
+        var (page, next) = IamPaginator.Page(request, attached, identity => $"{IamConventions.NameOf(identity.Kind)}/{identity.Name}");
+        return QueryResponse.FromXml(xml =>
         {
-            foreach (var holder in Holders)
+            foreach (var entityType in EntityTypes)
             {
-                xml.Members($"Policy{holder.Word}s", page.Where(identity => identity.Kind == holder.Kind), (member, identity) =>
+                xml.Members($"Policy{entityType.TypeName}s", page.Where(identity => identity.Kind == entityType.Kind), (member, identity) =>
                 {
-                    member.Element(holder.Parameter, identity.Name);
-                    member.Element(holder.Word + "Id", identity.Id);
+                    member.Element(entityType.Parameter, identity.Name);
+                    member.Element(entityType.TypeName + "Id", identity.Id);
                 });
             }
 
@@ -106,13 +106,13 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
         });
     }
 
-    private static QueryAnswer Answer(IdentityStatus status, Holder holder, string name, ManagedPolicy policy)
-        => status == IdentityStatus.PartMissing ? QueryErrors.NoSuchEntity.Because($"Policy {policy.Arn} was not found.")
-            : IamWords.ErrorOf(status, holder.Kind, name) is { } error ? error
-            : QueryAnswer.Done;
+    private static QueryResponse CreateResponse(IdentityStatus status, IamEntityType entityType, string name, ManagedPolicy policy)
+        => status == IdentityStatus.PartMissing ? QueryErrors.NoSuchEntity.WithMessage($"Policy {policy.Arn} was not found.")
+            : IamConventions.ToError(status, entityType.Kind, name) is { } error ? error
+            : QueryResponse.Success;
 
-    private ValueTask<IdentityStatus> ChangeAsync(QueryRequest request, Holder holder, string name, IdentityChange change, CancellationToken cancellationToken)
+    private ValueTask<IdentityStatus> ChangeAsync(QueryRequest request, IamEntityType entityType, string name, IdentityChange change, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(
-            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = holder.Kind, Name = name, Change = change },
+            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = entityType.Kind, Name = name, Change = change },
             cancellationToken);
 }

@@ -6,26 +6,26 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
 /// <summary>IAM group and membership actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateGroup.html</summary>
-internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages, TimeProvider time) : IQueryActions
+internal sealed class GroupActions(IMetadataStore metadata, IamPaginator pages, TimeProvider time) : IQueryActions
 {
     private const string Name = "GroupName";
 
     public IEnumerable<QueryAction> Actions =>
     [
-        Of("CreateGroup", CreateAsync),
-        Of("GetGroup", GetAsync),
-        Of("ListGroups", ListAsync) with { Kind = null },
-        Of("UpdateGroup", UpdateAsync) with { HasResult = false, NewName = "NewGroupName" },
-        Of("DeleteGroup", DeleteAsync) with { HasResult = false },
-        Of("AddUserToGroup", AddUserAsync) with { HasResult = false },
-        Of("RemoveUserFromGroup", RemoveUserAsync) with { HasResult = false },
+        Define("CreateGroup", CreateAsync),
+        Define("GetGroup", GetAsync),
+        Define("ListGroups", ListAsync) with { Kind = null },
+        Define("UpdateGroup", UpdateAsync) with { HasResult = false, NewName = "NewGroupName" },
+        Define("DeleteGroup", DeleteAsync) with { HasResult = false },
+        Define("AddUserToGroup", AddUserAsync) with { HasResult = false },
+        Define("RemoveUserFromGroup", RemoveUserAsync) with { HasResult = false },
         new(QueryService.Iam, "ListGroupsForUser", ListForUserAsync) { Kind = IdentityKind.User, Parameter = "UserName" },
     ];
 
-    private static QueryAction Of(string name, QueryHandler handler)
+    private static QueryAction Define(string name, QueryHandler handler)
         => new(QueryService.Iam, name, handler) { Kind = IdentityKind.Group, Parameter = Name };
 
-    private async ValueTask<QueryAnswer> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var group = new IdentityRecord
         {
@@ -37,8 +37,8 @@ internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages,
             CreatedAt = time.GetUtcNow(),
             Origin = CredentialOrigin.Admin,
         };
-        var status = await metadata.ExecuteAsync(IamWords.Creation(group), cancellationToken);
-        return IamWords.ErrorOfCreation(status, group) is { } error ? error : QueryAnswer.Of(xml =>
+        var status = await metadata.ExecuteAsync(IamConventions.CreateCommand(group), cancellationToken);
+        return IamConventions.ToCreateError(status, group) is { } error ? error : QueryResponse.FromXml(xml =>
         {
             xml.Start("Group");
             IdentityXml.Group(xml, group);
@@ -46,16 +46,16 @@ internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages,
         });
     }
 
-    private async ValueTask<QueryAnswer> GetAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = request.GetName(Name);
         if (await metadata.FindIdentityAsync(request.AccountId, IdentityKind.Group, name, cancellationToken) is not { } group)
         {
-            return IamWords.NoSuch(IdentityKind.Group, name);
+            return IamConventions.NotFound(IdentityKind.Group, name);
         }
 
         var (members, next) = await pages.ListAsync(request, IdentityKind.User, user => user.Groups.Contains(group.Name), cancellationToken);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Start("Group");
             IdentityXml.Group(xml, group);
@@ -65,19 +65,19 @@ internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages,
         });
     }
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var prefix = request.FindPathPrefix();
         var (groups, next) = await pages.ListAsync(
             request, IdentityKind.Group, group => group.Path.StartsWith(prefix, StringComparison.Ordinal), cancellationToken);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("Groups", groups, IdentityXml.Group);
             xml.Page(next);
         });
     }
 
-    private async ValueTask<QueryAnswer> UpdateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> UpdateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = request.GetName(Name);
         var newName = request.FindName("NewGroupName") ?? name;
@@ -91,23 +91,23 @@ internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages,
             NewPath = request.FindPath("NewPath", fallback: null),
         };
         var status = await metadata.ExecuteAsync(rename, cancellationToken);
-        return IamWords.ErrorOf(status, IdentityKind.Group, status == IdentityStatus.Exists ? newName : name) is { } error ? error : QueryAnswer.Done;
+        return IamConventions.ToError(status, IdentityKind.Group, status == IdentityStatus.Exists ? newName : name) is { } error ? error : QueryResponse.Success;
     }
 
-    private async ValueTask<QueryAnswer> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = request.GetName(Name);
         return await metadata.DeleteIdentityAsync(
             new DeleteIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = IdentityKind.Group, Name = name }, name, cancellationToken);
     }
 
-    private ValueTask<QueryAnswer> AddUserAsync(QueryRequest request, CancellationToken cancellationToken)
-        => ChangeUserAsync(request, new JoinGroup(request.GetName(Name), IamLimits.MaxGroupsOfUser), cancellationToken);
+    private ValueTask<QueryResponse> AddUserAsync(QueryRequest request, CancellationToken cancellationToken)
+        => ChangeUserAsync(request, new JoinGroup(request.GetName(Name), IamLimits.MaxGroupsPerUser), cancellationToken);
 
-    private ValueTask<QueryAnswer> RemoveUserAsync(QueryRequest request, CancellationToken cancellationToken)
+    private ValueTask<QueryResponse> RemoveUserAsync(QueryRequest request, CancellationToken cancellationToken)
         => ChangeUserAsync(request, new LeaveGroup(request.GetName(Name)), cancellationToken);
 
-    private async ValueTask<QueryAnswer> ChangeUserAsync(QueryRequest request, IdentityChange change, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ChangeUserAsync(QueryRequest request, IdentityChange change, CancellationToken cancellationToken)
     {
         var user = request.GetName("UserName");
         var command = new ChangeIdentity
@@ -120,18 +120,18 @@ internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages,
         };
         return await metadata.ExecuteAsync(command, cancellationToken) switch
         {
-            IdentityStatus.PartMissing => IamWords.NoSuch(IdentityKind.Group, request.GetName(Name)),
-            IdentityStatus.LimitExceeded => QueryErrors.LimitExceeded.Because($"Cannot exceed quota for GroupsPerUser: {IamLimits.MaxGroupsOfUser}"),
-            var status => IamWords.ErrorOf(status, IdentityKind.User, user) is { } error ? error : QueryAnswer.Done,
+            IdentityStatus.PartMissing => IamConventions.NotFound(IdentityKind.Group, request.GetName(Name)),
+            IdentityStatus.LimitExceeded => QueryErrors.LimitExceeded.WithMessage($"Cannot exceed quota for GroupsPerUser: {IamLimits.MaxGroupsPerUser}"),
+            var status => IamConventions.ToError(status, IdentityKind.User, user) is { } error ? error : QueryResponse.Success,
         };
     }
 
-    private async ValueTask<QueryAnswer> ListForUserAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListForUserAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = request.GetName("UserName");
         if (await metadata.FindIdentityAsync(request.AccountId, IdentityKind.User, name, cancellationToken) is not { } user)
         {
-            return IamWords.NoSuch(IdentityKind.User, name);
+            return IamConventions.NotFound(IdentityKind.User, name);
         }
 
         var groups = new List<IdentityRecord>();
@@ -143,8 +143,8 @@ internal sealed class GroupActions(IMetadataStore metadata, IdentityPages pages,
             }
         }
 
-        var (page, next) = IdentityPages.Page(request, groups, group => group.Name);
-        return QueryAnswer.Of(xml =>
+        var (page, next) = IamPaginator.Page(request, groups, group => group.Name);
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("Groups", page, IdentityXml.Group);
             xml.Page(next);

@@ -16,7 +16,7 @@ internal static class IamLimits
     public const int MaxRoleName = 64;
     public const int MaxName = 128;
     public const int MaxAccessKeys = 2;
-    public const int MaxGroupsOfUser = 10;
+    public const int MaxGroupsPerUser = 10;
     public const int MaxAttachedPolicies = 10;
     public const int MaxTags = 50;
     public const int MaxUserPolicyCharacters = 2048;
@@ -30,7 +30,7 @@ internal static class IamLimits
     public const int MaxSessionSeconds = 43_200;
 
     /// <summary>Returns the per-account quota for an entity type.</summary>
-    public static int Of(IdentityKind kind) => kind switch
+    public static int GetQuota(IdentityKind kind) => kind switch
     {
         IdentityKind.User => MaxUsers,
         IdentityKind.Group => MaxGroups,

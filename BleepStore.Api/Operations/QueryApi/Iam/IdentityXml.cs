@@ -41,7 +41,7 @@ internal static class IdentityXml
         document.Element("RoleId", role.Id);
         document.Element("Arn", IdentityArn.Of(role));
         document.Time("CreateDate", role.CreatedAt);
-        document.Element("AssumeRolePolicyDocument", IamWords.Escape(role.Document ?? ""));
+        document.Element("AssumeRolePolicyDocument", IamConventions.Escape(role.Document ?? ""));
     }
 
     public static void Role(S3XmlWriter document, IdentityRecord role)

@@ -12,75 +12,75 @@ internal sealed class InlinePolicyActions(IMetadataStore metadata, TimeProvider 
     private const string Policy = "PolicyName";
 
     public IEnumerable<QueryAction> Actions
-        => new[] { Holder.User, Holder.Group, Holder.Role }.SelectMany(holder => new[]
+        => new[] { IamEntityType.User, IamEntityType.Group, IamEntityType.Role }.SelectMany(entityType => new[]
         {
-            Of($"Put{holder.Word}Policy", holder, PutAsync) with { HasResult = false },
-            Of($"Get{holder.Word}Policy", holder, GetAsync),
-            Of($"List{holder.Word}Policies", holder, ListAsync),
-            Of($"Delete{holder.Word}Policy", holder, DeleteAsync) with { HasResult = false },
+            Define($"Put{entityType.TypeName}Policy", entityType, PutAsync) with { HasResult = false },
+            Define($"Get{entityType.TypeName}Policy", entityType, GetAsync),
+            Define($"List{entityType.TypeName}Policies", entityType, ListAsync),
+            Define($"Delete{entityType.TypeName}Policy", entityType, DeleteAsync) with { HasResult = false },
         });
 
-    private static QueryAction Of(string name, Holder holder, Func<QueryRequest, Holder, CancellationToken, ValueTask<QueryAnswer>> handler)
-        => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, holder, cancellationToken))
+    private static QueryAction Define(string name, IamEntityType entityType, Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler)
+        => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entityType, cancellationToken))
         {
-            Kind = holder.Kind,
-            Parameter = holder.Parameter,
+            Kind = entityType.Kind,
+            Parameter = entityType.Parameter,
         };
 
-    private async ValueTask<QueryAnswer> PutAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> PutAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
-        var (name, policy) = (request.GetName(holder.Parameter), request.GetName(Policy));
-        var change = new SetInlinePolicy(policy, request.GetDocument("PolicyDocument", PolicyKind.Identity), holder.MaxCharacters);
-        var status = await ChangeAsync(request, holder, name, change, cancellationToken);
+        var (name, policy) = (request.GetName(entityType.Parameter), request.GetName(Policy));
+        var change = new SetInlinePolicy(policy, request.GetDocument("PolicyDocument", PolicyKind.Identity), entityType.MaxCharacters);
+        var status = await ChangeAsync(request, entityType, name, change, cancellationToken);
         return status == IdentityStatus.LimitExceeded
-            ? QueryErrors.LimitExceeded.Because($"Maximum policy size of {holder.MaxCharacters} bytes exceeded for {IamWords.NameOf(holder.Kind)} {name}")
-            : IamWords.ErrorOf(status, holder.Kind, name) is { } error ? error : QueryAnswer.Done;
+            ? QueryErrors.LimitExceeded.WithMessage($"Maximum policy size of {entityType.MaxCharacters} bytes exceeded for {IamConventions.NameOf(entityType.Kind)} {name}")
+            : IamConventions.ToError(status, entityType.Kind, name) is { } error ? error : QueryResponse.Success;
     }
 
-    private async ValueTask<QueryAnswer> GetAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
         var policy = request.GetName(Policy);
-        var identity = await GetHolderAsync(request, holder, cancellationToken);
-        return !identity.InlinePolicies.TryGetValue(policy, out var document) ? NoSuchPolicy(holder, policy) : QueryAnswer.Of(xml =>
+        var identity = await GetEntityAsync(request, entityType, cancellationToken);
+        return !identity.InlinePolicies.TryGetValue(policy, out var document) ? NoSuchPolicy(entityType, policy) : QueryResponse.FromXml(xml =>
         {
-            xml.Element(holder.Parameter, identity.Name);
+            xml.Element(entityType.Parameter, identity.Name);
             xml.Element(Policy, policy);
-            xml.Element("PolicyDocument", IamWords.Escape(document));
+            xml.Element("PolicyDocument", IamConventions.Escape(document));
         });
     }
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
-        var identity = await GetHolderAsync(request, holder, cancellationToken);
-        var (page, next) = IdentityPages.Page(request, identity.InlinePolicies.Keys, name => name);
-        return QueryAnswer.Of(xml =>
+        var identity = await GetEntityAsync(request, entityType, cancellationToken);
+        var (page, next) = IamPaginator.Page(request, identity.InlinePolicies.Keys, name => name);
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("PolicyNames", page, static (member, name) => member.Text(name));
             xml.Page(next);
         });
     }
 
-    private async ValueTask<QueryAnswer> DeleteAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
-        var (name, policy) = (request.GetName(holder.Parameter), request.GetName(Policy));
-        var status = await ChangeAsync(request, holder, name, new RemoveInlinePolicy(policy), cancellationToken);
-        return status == IdentityStatus.PartMissing ? NoSuchPolicy(holder, policy)
-            : IamWords.ErrorOf(status, holder.Kind, name) is { } error ? error
-            : QueryAnswer.Done;
+        var (name, policy) = (request.GetName(entityType.Parameter), request.GetName(Policy));
+        var status = await ChangeAsync(request, entityType, name, new RemoveInlinePolicy(policy), cancellationToken);
+        return status == IdentityStatus.PartMissing ? NoSuchPolicy(entityType, policy)
+            : IamConventions.ToError(status, entityType.Kind, name) is { } error ? error
+            : QueryResponse.Success;
     }
 
-    private async ValueTask<IdentityRecord> GetHolderAsync(QueryRequest request, Holder holder, CancellationToken cancellationToken)
+    private async ValueTask<IdentityRecord> GetEntityAsync(QueryRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
-        var name = request.GetName(holder.Parameter);
-        return await metadata.FindIdentityAsync(request.AccountId, holder.Kind, name, cancellationToken)
-            ?? throw new QueryException(IamWords.NoSuch(holder.Kind, name));
+        var name = request.GetName(entityType.Parameter);
+        return await metadata.FindIdentityAsync(request.AccountId, entityType.Kind, name, cancellationToken)
+            ?? throw new QueryException(IamConventions.NotFound(entityType.Kind, name));
     }
 
-    private ValueTask<IdentityStatus> ChangeAsync(QueryRequest request, Holder holder, string name, IdentityChange change, CancellationToken cancellationToken)
+    private ValueTask<IdentityStatus> ChangeAsync(QueryRequest request, IamEntityType entityType, string name, IdentityChange change, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(
-            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = holder.Kind, Name = name, Change = change },
+            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = entityType.Kind, Name = name, Change = change },
             cancellationToken);
 
-    private static QueryError NoSuchPolicy(Holder holder, string policy)
-        => QueryErrors.NoSuchEntity.Because($"The {IamWords.NameOf(holder.Kind)} policy with name {policy} cannot be found.");
+    private static QueryError NoSuchPolicy(IamEntityType entityType, string policy)
+        => QueryErrors.NoSuchEntity.WithMessage($"The {IamConventions.NameOf(entityType.Kind)} policy with name {policy} cannot be found.");
 }

@@ -17,18 +17,18 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
 
     public IEnumerable<QueryAction> Actions =>
     [
-        Of("CreatePolicy", CreateAsync) with { Parameter = Name, TagAction = "TagPolicy" },
-        Of("GetPolicy", GetAsync),
-        Of("GetPolicyVersion", GetVersionAsync),
-        Of("ListPolicyVersions", ListVersionsAsync),
-        Of("ListPolicies", ListAsync) with { Kind = null },
-        Of("DeletePolicy", DeleteAsync) with { HasResult = false },
+        Define("CreatePolicy", CreateAsync) with { Parameter = Name, TagAction = "TagPolicy" },
+        Define("GetPolicy", GetAsync),
+        Define("GetPolicyVersion", GetVersionAsync),
+        Define("ListPolicyVersions", ListVersionsAsync),
+        Define("ListPolicies", ListAsync) with { Kind = null },
+        Define("DeletePolicy", DeleteAsync) with { HasResult = false },
     ];
 
-    private static QueryAction Of(string name, QueryHandler handler)
+    private static QueryAction Define(string name, QueryHandler handler)
         => new(QueryService.Iam, name, handler) { Kind = IdentityKind.Policy, Parameter = Arn };
 
-    private async ValueTask<QueryAnswer> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = new IdentityRecord
         {
@@ -43,18 +43,18 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
             CreatedAt = time.GetUtcNow(),
             Origin = CredentialOrigin.Admin,
         };
-        if (!document.IsOfCurrentVersion)
+        if (!document.IsCurrentVersion)
         {
-            return QueryErrors.MalformedPolicyDocument.Because("Policy document must be version 2012-10-17 or greater.");
+            return QueryErrors.MalformedPolicyDocument.WithMessage("Policy document must be version 2012-10-17 or greater.");
         }
 
-        if (IamWords.SizeOf(policy.Document) > IamLimits.MaxManagedPolicyCharacters)
+        if (IamConventions.SizeOf(policy.Document) > IamLimits.MaxManagedPolicyCharacters)
         {
-            return QueryErrors.LimitExceeded.Because($"Cannot exceed quota for PolicySize: {IamLimits.MaxManagedPolicyCharacters}");
+            return QueryErrors.LimitExceeded.WithMessage($"Cannot exceed quota for PolicySize: {IamLimits.MaxManagedPolicyCharacters}");
         }
 
-        var status = await metadata.ExecuteAsync(IamWords.Creation(policy), cancellationToken);
-        return IamWords.ErrorOfCreation(status, policy) is { } error ? error : QueryAnswer.Of(xml =>
+        var status = await metadata.ExecuteAsync(IamConventions.CreateCommand(policy), cancellationToken);
+        return IamConventions.ToCreateError(status, policy) is { } error ? error : QueryResponse.FromXml(xml =>
         {
             xml.Start("Policy");
             IdentityXml.Policy(xml, ManagedPolicy.Of(policy));
@@ -63,10 +63,10 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
         });
     }
 
-    private async ValueTask<QueryAnswer> GetAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await GetPolicyAsync(request, cancellationToken);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Start("Policy");
             IdentityXml.PolicyWithTags(xml, policy);
@@ -74,22 +74,22 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
         });
     }
 
-    private async ValueTask<QueryAnswer> GetVersionAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetVersionAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var version = request.Get("VersionId");
         if (!IamNames.IsVersion(version))
         {
-            return QueryErrors.ValidationError.Because(
+            return QueryErrors.ValidationError.WithMessage(
                 @"1 validation error detected: Value at 'versionId' failed to satisfy constraint: Member must satisfy regular expression pattern: v[1-9][0-9]*(\.[A-Za-z0-9-]*)?");
         }
 
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken, version);
         return version != ManagedPolicy.OnlyVersion
-            ? QueryErrors.NoSuchEntity.Because($"Policy {policy.Arn} version {version} does not exist or is not attachable.")
-            : QueryAnswer.Of(xml =>
+            ? QueryErrors.NoSuchEntity.WithMessage($"Policy {policy.Arn} version {version} does not exist or is not attachable.")
+            : QueryResponse.FromXml(xml =>
             {
                 xml.Start("PolicyVersion");
-                xml.Element("Document", IamWords.Escape(policy.Document));
+                xml.Element("Document", IamConventions.Escape(policy.Document));
                 xml.Element("VersionId", ManagedPolicy.OnlyVersion);
                 xml.Element("IsDefaultVersion", true);
                 xml.Time("CreateDate", policy.CreatedAt);
@@ -97,10 +97,10 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
             });
     }
 
-    private async ValueTask<QueryAnswer> ListVersionsAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListVersionsAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await GetPolicyAsync(request, cancellationToken);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("Versions", [policy], static (member, only) =>
             {
@@ -112,7 +112,7 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
         });
     }
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var scope = request.Find("Scope") ?? "All";
         if (scope is not ("All" or "AWS" or "Local"))
@@ -123,22 +123,22 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
         var (prefix, attachedOnly) = (request.FindPathPrefix(), request.Find("OnlyAttached") == "true");
         var own = scope == "AWS" ? [] : await metadata.ListIdentitiesAsync(
             request.AccountId, IdentityKind.Policy, after: null, int.MaxValue, cancellationToken);
-        var all = (scope == "Local" ? [] : ManagedPolicy.OfEveryAccount).Concat(own.Select(ManagedPolicy.Of))
+        var all = (scope == "Local" ? [] : ManagedPolicy.AwsManaged).Concat(own.Select(ManagedPolicy.Of))
             .Where(policy => policy.Path.StartsWith(prefix, StringComparison.Ordinal) && (!attachedOnly || policy.Attachments > 0));
-        var (page, next) = IdentityPages.Page(request, all, policy => policy.Arn);
-        return QueryAnswer.Of(xml =>
+        var (page, next) = IamPaginator.Page(request, all, policy => policy.Arn);
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("Policies", page, IdentityXml.Policy);
             xml.Page(next);
         });
     }
 
-    private async ValueTask<QueryAnswer> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await GetPolicyAsync(request, cancellationToken);
-        if (ManagedPolicy.FindOfEveryAccount(policy.Arn) is not null)
+        if (ManagedPolicy.FindAwsManaged(policy.Arn) is not null)
         {
-            return QueryErrors.AccessDenied.Because($"Policies of AWS cannot be deleted: {policy.Arn}");
+            return QueryErrors.AccessDenied.WithMessage($"Policies of AWS cannot be deleted: {policy.Arn}");
         }
 
         return await metadata.DeleteIdentityAsync(

@@ -27,15 +27,15 @@ internal static class ManagedPolicyLookup
         return await metadata.FindManagedPolicyAsync(request.AccountId, arn, cancellationToken)
             ?? throw new QueryException(
                 IdentityArn.TryParse(arn) is { Type: "policy" }
-                    ? QueryErrors.NoSuchEntity.Because($"Policy {arn} {(version is null ? "" : $"version {version} ")}does not exist or is not attachable.")
-                    : QueryErrors.InvalidInput.Because($"ARN {arn} is not valid."));
+                    ? QueryErrors.NoSuchEntity.WithMessage($"Policy {arn} {(version is null ? "" : $"version {version} ")}does not exist or is not attachable.")
+                    : QueryErrors.InvalidInput.WithMessage($"ARN {arn} is not valid."));
     }
 
     /// <summary>Returns the policy if it exists and is visible to the account; otherwise, null.</summary>
     public static async ValueTask<ManagedPolicy?> FindManagedPolicyAsync(
         this IMetadataStore metadata, string accountId, string arn, CancellationToken cancellationToken)
     {
-        if (ManagedPolicy.FindOfEveryAccount(arn) is { } common)
+        if (ManagedPolicy.FindAwsManaged(arn) is { } common)
         {
             return common;
         }

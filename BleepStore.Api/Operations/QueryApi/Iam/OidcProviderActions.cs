@@ -21,13 +21,13 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
 
     public IEnumerable<QueryAction> Actions =>
     [
-        Of("CreateOpenIDConnectProvider", CreateAsync) with { Parameter = "Url", TagAction = "TagOpenIDConnectProvider" },
-        Of("GetOpenIDConnectProvider", GetAsync),
-        Of("ListOpenIDConnectProviders", ListAsync) with { Kind = null },
-        Of("DeleteOpenIDConnectProvider", DeleteAsync) with { HasResult = false },
-        Of("AddClientIDToOpenIDConnectProvider", AddClientIdAsync) with { HasResult = false },
-        Of("RemoveClientIDFromOpenIDConnectProvider", RemoveClientIdAsync) with { HasResult = false },
-        Of("UpdateOpenIDConnectProviderThumbprint", SetThumbprintsAsync) with { HasResult = false },
+        Define("CreateOpenIDConnectProvider", CreateAsync) with { Parameter = "Url", TagAction = "TagOpenIDConnectProvider" },
+        Define("GetOpenIDConnectProvider", GetAsync),
+        Define("ListOpenIDConnectProviders", ListAsync) with { Kind = null },
+        Define("DeleteOpenIDConnectProvider", DeleteAsync) with { HasResult = false },
+        Define("AddClientIDToOpenIDConnectProvider", AddClientIdAsync) with { HasResult = false },
+        Define("RemoveClientIDFromOpenIDConnectProvider", RemoveClientIdAsync) with { HasResult = false },
+        Define("UpdateOpenIDConnectProviderThumbprint", SetThumbprintsAsync) with { HasResult = false },
     ];
 
     /// <summary>Extracts the provider name from the ARN in the request.</summary>
@@ -35,30 +35,30 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
     public static async ValueTask<string> GetNameAsync(QueryRequest request, AccountDirectory accounts, CancellationToken cancellationToken)
     {
         var arn = request.Get(Arn);
-        var (account, name) = OidcNames.TryParseArn(arn) ?? throw new QueryException(QueryErrors.InvalidInput.Because($"Invalid ARN: {arn}"));
+        var (account, name) = OidcNames.TryParseArn(arn) ?? throw new QueryException(QueryErrors.InvalidInput.WithMessage($"Invalid ARN: {arn}"));
         return await accounts.FindIdAsync(account, cancellationToken) == request.AccountId ? name
-            : throw new QueryException(IamWords.NoSuch(IdentityKind.OidcProvider, arn));
+            : throw new QueryException(IamConventions.NotFound(IdentityKind.OidcProvider, arn));
     }
 
-    private static QueryAction Of(string name, QueryHandler handler)
+    private static QueryAction Define(string name, QueryHandler handler)
         => new(QueryService.Iam, name, handler) { Kind = IdentityKind.OidcProvider, Parameter = Arn };
 
     // Registration does not contact the provider. A provider without a trusted CA certificate must be registered with its thumbprint.
-    private async ValueTask<QueryAnswer> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var url = request.Get("Url");
         if (!OidcNames.IsUrl(url))
         {
-            return QueryErrors.InvalidInput.Because("Invalid Open ID Connect Provider URL: it must be https://, a host, and maybe a path, of at most 255 characters.");
+            return QueryErrors.InvalidInput.WithMessage("Invalid Open ID Connect Provider URL: it must be https://, a host, and maybe a path, of at most 255 characters.");
         }
 
         if (!settings.Allows(request.AccountId, new Uri(url)))
         {
-            return QueryErrors.InvalidInput.Because(
+            return QueryErrors.InvalidInput.WithMessage(
                 "Invalid Open ID Connect Provider URL: it must begin with https://, unless the provider is on this machine or the configuration names its host (auth.oidc.trusted_hosts).");
         }
 
-        var clientIds = request.Texts("ClientIDList").Select(CheckClientId).Distinct(StringComparer.Ordinal).ToImmutableArray();
+        var clientIds = request.GetStrings("ClientIDList").Select(CheckClientId).Distinct(StringComparer.Ordinal).ToImmutableArray();
         if (clientIds.Length > IamLimits.MaxClientIds)
         {
             return TooManyClientIds();
@@ -75,23 +75,23 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
             CreatedAt = time.GetUtcNow(),
             Origin = CredentialOrigin.Admin,
         };
-        var status = await metadata.ExecuteAsync(IamWords.Creation(provider), cancellationToken);
-        return IamWords.ErrorOfCreation(status, provider) is { } error ? error : QueryAnswer.Of(xml =>
+        var status = await metadata.ExecuteAsync(IamConventions.CreateCommand(provider), cancellationToken);
+        return IamConventions.ToCreateError(status, provider) is { } error ? error : QueryResponse.FromXml(xml =>
         {
             xml.Element(Arn, IdentityArn.Of(provider));
             IdentityXml.Tags(xml, provider);
         });
     }
 
-    private async ValueTask<QueryAnswer> GetAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = await GetNameAsync(request, accounts, cancellationToken);
         if (await metadata.FindIdentityAsync(request.AccountId, IdentityKind.OidcProvider, name, cancellationToken) is not { Provider: { } provider } record)
         {
-            return IamWords.NoSuch(IdentityKind.OidcProvider, request.Get(Arn));
+            return IamConventions.NotFound(IdentityKind.OidcProvider, request.Get(Arn));
         }
 
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             // Omit the https scheme, as AWS does.
             xml.Element("Url", provider.Url.StartsWith("https:", StringComparison.OrdinalIgnoreCase) ? record.Name : provider.Url);
@@ -102,14 +102,14 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
         });
     }
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var providers = await metadata.ListIdentitiesAsync(request.AccountId, IdentityKind.OidcProvider, after: null, int.MaxValue, cancellationToken);
-        return QueryAnswer.Of(xml => xml.Members("OpenIDConnectProviderList", providers, static (member, provider) => member.Element("Arn", IdentityArn.Of(provider))));
+        return QueryResponse.FromXml(xml => xml.Members("OpenIDConnectProviderList", providers, static (member, provider) => member.Element("Arn", IdentityArn.Of(provider))));
     }
 
     // As in AWS, deleting a nonexistent provider succeeds.
-    private async ValueTask<QueryAnswer> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         await metadata.ExecuteAsync(
             new DeleteIdentity
@@ -120,19 +120,19 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
                 Name = await GetNameAsync(request, accounts, cancellationToken),
             },
             cancellationToken);
-        return QueryAnswer.Done;
+        return QueryResponse.Success;
     }
 
-    private ValueTask<QueryAnswer> AddClientIdAsync(QueryRequest request, CancellationToken cancellationToken)
+    private ValueTask<QueryResponse> AddClientIdAsync(QueryRequest request, CancellationToken cancellationToken)
         => ChangeAsync(request, new AddClientId(CheckClientId(request.Get(ClientId)), IamLimits.MaxClientIds), cancellationToken);
 
-    private ValueTask<QueryAnswer> RemoveClientIdAsync(QueryRequest request, CancellationToken cancellationToken)
+    private ValueTask<QueryResponse> RemoveClientIdAsync(QueryRequest request, CancellationToken cancellationToken)
         => ChangeAsync(request, new RemoveClientId(CheckClientId(request.Get(ClientId))), cancellationToken);
 
-    private ValueTask<QueryAnswer> SetThumbprintsAsync(QueryRequest request, CancellationToken cancellationToken)
+    private ValueTask<QueryResponse> SetThumbprintsAsync(QueryRequest request, CancellationToken cancellationToken)
         => ChangeAsync(request, new SetThumbprints(ThumbprintsOf(request)), cancellationToken);
 
-    private async ValueTask<QueryAnswer> ChangeAsync(QueryRequest request, IdentityChange change, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ChangeAsync(QueryRequest request, IdentityChange change, CancellationToken cancellationToken)
     {
         var status = await metadata.ExecuteAsync(
             new ChangeIdentity
@@ -145,22 +145,22 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
             },
             cancellationToken);
         return status == IdentityStatus.LimitExceeded ? TooManyClientIds()
-            : IamWords.ErrorOf(status, IdentityKind.OidcProvider, request.Get(Arn)) is { } error ? error
-            : QueryAnswer.Done;
+            : IamConventions.ToError(status, IdentityKind.OidcProvider, request.Get(Arn)) is { } error ? error
+            : QueryResponse.Success;
     }
 
     private static QueryError TooManyClientIds()
-        => QueryErrors.LimitExceeded.Because($"Cannot exceed quota for ClientIdsPerOpenIdConnectProvider: {IamLimits.MaxClientIds}");
+        => QueryErrors.LimitExceeded.WithMessage($"Cannot exceed quota for ClientIdsPerOpenIdConnectProvider: {IamLimits.MaxClientIds}");
 
     private static string CheckClientId(string clientId) => clientId.Length is > 0 and <= MaxClientId ? clientId
         : throw QueryRequest.Invalid(ClientId, clientId, $"Member must have length between 1 and {MaxClientId}");
 
     private static ImmutableArray<string> ThumbprintsOf(QueryRequest request)
     {
-        ImmutableArray<string> thumbprints = [.. request.Texts(Thumbprints).Select(text => text.ToLowerInvariant())];
+        ImmutableArray<string> thumbprints = [.. request.GetStrings(Thumbprints).Select(text => text.ToLowerInvariant())];
         if (thumbprints.Length > IamLimits.MaxThumbprints)
         {
-            throw new QueryException(QueryErrors.InvalidInput.Because($"Thumbprint list must not contain more than {IamLimits.MaxThumbprints} entries."));
+            throw new QueryException(QueryErrors.InvalidInput.WithMessage($"Thumbprint list must not contain more than {IamLimits.MaxThumbprints} entries."));
         }
 
         return thumbprints.FirstOrDefault(text => text.Length != ThumbprintDigits || !text.All(char.IsAsciiHexDigit)) is not { } wrong ? thumbprints

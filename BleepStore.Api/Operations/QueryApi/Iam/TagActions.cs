@@ -9,44 +9,44 @@ namespace BleepStore.Api.Operations.QueryApi.Iam;
 /// <summary>Tagging actions for users, roles and OIDC providers: https://docs.aws.amazon.com/IAM/latest/APIReference/API_TagUser.html</summary>
 internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accounts, TimeProvider time) : IQueryActions
 {
-    private static readonly Tagged[] All =
+    private static readonly TaggableEntity[] All =
     [
-        new(IdentityKind.User, Holder.User.Word, Holder.User.Parameter),
-        new(IdentityKind.Role, Holder.Role.Word, Holder.Role.Parameter),
+        new(IdentityKind.User, IamEntityType.User.TypeName, IamEntityType.User.Parameter),
+        new(IdentityKind.Role, IamEntityType.Role.TypeName, IamEntityType.Role.Parameter),
         new(IdentityKind.OidcProvider, "OpenIDConnectProvider", OidcProviderActions.Arn),
     ];
 
     public IEnumerable<QueryAction> Actions
-        => All.SelectMany(tagged => new[]
+        => All.SelectMany(entity => new[]
         {
-            Of($"Tag{tagged.Word}", tagged, TagAsync) with { HasResult = false },
-            Of($"Untag{tagged.Word}", tagged, UntagAsync) with { HasResult = false },
-            Of($"List{tagged.Word}Tags", tagged, ListAsync),
+            Define($"Tag{entity.TypeName}", entity, TagAsync) with { HasResult = false },
+            Define($"Untag{entity.TypeName}", entity, UntagAsync) with { HasResult = false },
+            Define($"List{entity.TypeName}Tags", entity, ListAsync),
         });
 
-    private static QueryAction Of(string name, Tagged tagged, Func<QueryRequest, Tagged, CancellationToken, ValueTask<QueryAnswer>> handler)
-        => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, tagged, cancellationToken))
+    private static QueryAction Define(string name, TaggableEntity entity, Func<QueryRequest, TaggableEntity, CancellationToken, ValueTask<QueryResponse>> handler)
+        => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entity, cancellationToken))
         {
-            Kind = tagged.Kind,
-            Parameter = tagged.Parameter,
+            Kind = entity.Kind,
+            Parameter = entity.Parameter,
         };
 
-    private ValueTask<QueryAnswer> TagAsync(QueryRequest request, Tagged tagged, CancellationToken cancellationToken)
-        => ChangeAsync(request, tagged, new SetIdentityTags(request.Tags(IamLimits.MaxTags), IamLimits.MaxTags), cancellationToken);
+    private ValueTask<QueryResponse> TagAsync(QueryRequest request, TaggableEntity entity, CancellationToken cancellationToken)
+        => ChangeAsync(request, entity, new SetIdentityTags(request.Tags(IamLimits.MaxTags), IamLimits.MaxTags), cancellationToken);
 
-    private ValueTask<QueryAnswer> UntagAsync(QueryRequest request, Tagged tagged, CancellationToken cancellationToken)
-        => ChangeAsync(request, tagged, new RemoveIdentityTags(request.TagKeys(IamLimits.MaxTags)), cancellationToken);
+    private ValueTask<QueryResponse> UntagAsync(QueryRequest request, TaggableEntity entity, CancellationToken cancellationToken)
+        => ChangeAsync(request, entity, new RemoveIdentityTags(request.TagKeys(IamLimits.MaxTags)), cancellationToken);
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, Tagged tagged, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, TaggableEntity entity, CancellationToken cancellationToken)
     {
-        var name = await GetNameAsync(request, tagged, cancellationToken);
-        if (await metadata.FindIdentityAsync(request.AccountId, tagged.Kind, name, cancellationToken) is not { } identity)
+        var name = await GetNameAsync(request, entity, cancellationToken);
+        if (await metadata.FindIdentityAsync(request.AccountId, entity.Kind, name, cancellationToken) is not { } identity)
         {
-            return IamWords.NoSuch(tagged.Kind, request.Get(tagged.Parameter));
+            return IamConventions.NotFound(entity.Kind, request.Get(entity.Parameter));
         }
 
-        var (page, next) = IdentityPages.Page(request, identity.Tags, tag => tag.Key);
-        return QueryAnswer.Of(xml =>
+        var (page, next) = IamPaginator.Page(request, identity.Tags, tag => tag.Key);
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("Tags", page, static (member, tag) =>
             {
@@ -57,20 +57,20 @@ internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accou
         });
     }
 
-    private async ValueTask<QueryAnswer> ChangeAsync(QueryRequest request, Tagged tagged, IdentityChange change, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ChangeAsync(QueryRequest request, TaggableEntity entity, IdentityChange change, CancellationToken cancellationToken)
     {
-        var name = await GetNameAsync(request, tagged, cancellationToken);
+        var name = await GetNameAsync(request, entity, cancellationToken);
         var status = await metadata.ExecuteAsync(
-            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = tagged.Kind, Name = name, Change = change },
+            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = entity.Kind, Name = name, Change = change },
             cancellationToken);
-        return IamWords.ErrorOf(status, tagged.Kind, request.Get(tagged.Parameter)) is { } error ? error : QueryAnswer.Done;
+        return IamConventions.ToError(status, entity.Kind, request.Get(entity.Parameter)) is { } error ? error : QueryResponse.Success;
     }
 
-    private ValueTask<string> GetNameAsync(QueryRequest request, Tagged tagged, CancellationToken cancellationToken)
-        => tagged.Kind == IdentityKind.OidcProvider
+    private ValueTask<string> GetNameAsync(QueryRequest request, TaggableEntity entity, CancellationToken cancellationToken)
+        => entity.Kind == IdentityKind.OidcProvider
             ? OidcProviderActions.GetNameAsync(request, accounts, cancellationToken)
-            : ValueTask.FromResult(request.GetName(tagged.Parameter));
+            : ValueTask.FromResult(request.GetName(entity.Parameter));
 
     /// <summary>A taggable entity type and the names used for it in actions and parameters.</summary>
-    private sealed record Tagged(IdentityKind Kind, string Word, string Parameter);
+    private sealed record TaggableEntity(IdentityKind Kind, string TypeName, string Parameter);
 }

@@ -7,23 +7,23 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
 /// <summary>IAM user actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateUser.html</summary>
-internal sealed class UserActions(IMetadataStore metadata, IdentityPages pages, TimeProvider time) : IQueryActions
+internal sealed class UserActions(IMetadataStore metadata, IamPaginator pages, TimeProvider time) : IQueryActions
 {
     private const string Name = "UserName";
 
     public IEnumerable<QueryAction> Actions =>
     [
-        Of("CreateUser", CreateAsync) with { TagAction = "TagUser" },
-        Of("GetUser", GetAsync),
-        Of("ListUsers", ListAsync) with { Kind = null },
-        Of("UpdateUser", UpdateAsync) with { HasResult = false, NewName = "NewUserName" },
-        Of("DeleteUser", DeleteAsync) with { HasResult = false },
+        Define("CreateUser", CreateAsync) with { TagAction = "TagUser" },
+        Define("GetUser", GetAsync),
+        Define("ListUsers", ListAsync) with { Kind = null },
+        Define("UpdateUser", UpdateAsync) with { HasResult = false, NewName = "NewUserName" },
+        Define("DeleteUser", DeleteAsync) with { HasResult = false },
     ];
 
-    private static QueryAction Of(string name, QueryHandler handler)
+    private static QueryAction Define(string name, QueryHandler handler)
         => new(QueryService.Iam, name, handler) { Kind = IdentityKind.User, Parameter = Name };
 
-    private async ValueTask<QueryAnswer> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var user = new IdentityRecord
         {
@@ -36,8 +36,8 @@ internal sealed class UserActions(IMetadataStore metadata, IdentityPages pages, 
             CreatedAt = time.GetUtcNow(),
             Origin = CredentialOrigin.Admin,
         };
-        var status = await metadata.ExecuteAsync(IamWords.Creation(user), cancellationToken);
-        return IamWords.ErrorOfCreation(status, user) is { } error ? error : QueryAnswer.Of(xml =>
+        var status = await metadata.ExecuteAsync(IamConventions.CreateCommand(user), cancellationToken);
+        return IamConventions.ToCreateError(status, user) is { } error ? error : QueryResponse.FromXml(xml =>
         {
             xml.Start("User");
             IdentityXml.UserWithTags(xml, user);
@@ -45,24 +45,24 @@ internal sealed class UserActions(IMetadataStore metadata, IdentityPages pages, 
         });
     }
 
-    private async ValueTask<QueryAnswer> GetAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         if (request.FindName(Name) is not { } name)
         {
-            if (request.Caller is { User: null, HasAccountRights: true } root)
+            if (request.Caller is { User: null, HasFullAccountAccess: true } root)
             {
                 return await GetRootAsync(root, cancellationToken);
             }
 
-            name = request.Caller.User ?? throw new QueryException(QueryErrors.ValidationError.Because("Must specify userName when calling with non-User credentials"));
+            name = request.Caller.User ?? throw new QueryException(QueryErrors.ValidationError.WithMessage("Must specify userName when calling with non-User credentials"));
         }
 
         if (await metadata.FindIdentityAsync(request.AccountId, IdentityKind.User, name, cancellationToken) is not { } user)
         {
-            return IamWords.NoSuch(IdentityKind.User, name);
+            return IamConventions.NotFound(IdentityKind.User, name);
         }
 
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Start("User");
             IdentityXml.UserWithTags(xml, user);
@@ -70,34 +70,34 @@ internal sealed class UserActions(IMetadataStore metadata, IdentityPages pages, 
         });
     }
 
-    private async ValueTask<QueryAnswer> GetRootAsync(Authentication.Signatures.Caller.Account root, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetRootAsync(Authentication.Signatures.Caller.Account root, CancellationToken cancellationToken)
     {
         var record = await metadata.FindIdentityAsync(root.AccountId, IdentityKind.AccountRoot, "", cancellationToken);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Start("User");
             xml.Element("Path", "/");
             xml.Element("UserName", root.DisplayName);
             xml.Element("UserId", root.AccountNumber);
-            xml.Element("Arn", IdentityArn.OfRoot(root.AccountNumber));
+            xml.Element("Arn", IdentityArn.ForRoot(root.AccountNumber));
             xml.Time("CreateDate", record?.CreatedAt ?? default);
             xml.End();
         });
     }
 
-    private async ValueTask<QueryAnswer> ListAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> ListAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var prefix = request.FindPathPrefix();
         var (users, next) = await pages.ListAsync(
             request, IdentityKind.User, user => user.Path.StartsWith(prefix, StringComparison.Ordinal), cancellationToken);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             xml.Members("Users", users, IdentityXml.User);
             xml.Page(next);
         });
     }
 
-    private async ValueTask<QueryAnswer> UpdateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> UpdateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = request.GetName(Name);
         var newName = request.FindName("NewUserName", IamLimits.MaxUserName) ?? name;
@@ -119,10 +119,10 @@ internal sealed class UserActions(IMetadataStore metadata, IdentityPages pages, 
                 NewPath = newPath,
             },
             cancellationToken);
-        return IamWords.ErrorOf(status, IdentityKind.User, status == IdentityStatus.Exists ? newName : name) is { } error ? error : QueryAnswer.Done;
+        return IamConventions.ToError(status, IdentityKind.User, status == IdentityStatus.Exists ? newName : name) is { } error ? error : QueryResponse.Success;
     }
 
-    private async ValueTask<QueryAnswer> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = request.GetName(Name);
         return await metadata.DeleteIdentityAsync(

@@ -16,13 +16,13 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
 
     public IEnumerable<QueryAction> Actions => [new(QueryService.Sts, "AssumeRole", AssumeAsync) { NeedsPermission = false }];
 
-    private async ValueTask<QueryAnswer> AssumeAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> AssumeAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var arn = request.Get("RoleArn");
         var name = request.GetSessionName("RoleSessionName", StsLimits.MaxSessionName);
         if (IdentityArn.TryParse(arn) is not { Type: "role" } parsed)
         {
-            return QueryErrors.ValidationError.Because($"{arn} is invalid");
+            return QueryErrors.ValidationError.WithMessage($"{arn} is invalid");
         }
 
         if (request.Find("ExternalId") is { Length: < 2 or > StsLimits.MaxExternalId } externalId)
@@ -40,22 +40,22 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
         var needed = new[] { AssumeRole, tags.IsEmpty ? null : TagSession, request.Find("SourceIdentity") is null ? null : SetSourceIdentity };
         foreach (var action in needed.OfType<string>())
         {
-            if (role is null || role.Path != parsed.Path || !await MayAsync(request, role, action, cancellationToken))
+            if (role is null || role.Path != parsed.Path || !await IsAllowedAsync(request, role, action, cancellationToken))
             {
-                return QueryErrors.AccessDenied.Because($"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {arn}");
+                return QueryErrors.AccessDenied.WithMessage($"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {arn}");
             }
         }
 
         var isChained = request.Caller.Session is { Kind: SessionKind.Role };
-        var terms = new RoleSessionTerms(name, tags, sourceIdentity) { MaxSeconds = isChained ? StsLimits.MaxChainedSeconds : StsLimits.MaxRoleSeconds };
-        return await sessions.BeginAsync(request, role!, terms, cancellationToken);
+        var options = new RoleSessionOptions(name, tags, sourceIdentity) { MaxSeconds = isChained ? StsLimits.MaxChainedSeconds : StsLimits.MaxRoleSeconds };
+        return await sessions.CreateAsync(request, role!, options, cancellationToken);
     }
 
     // Both the trust policy and the caller's policies apply. Within one account, a trust policy that names the caller directly is sufficient.
-    private async ValueTask<bool> MayAsync(QueryRequest request, IdentityRecord role, string action, CancellationToken cancellationToken)
+    private async ValueTask<bool> IsAllowedAsync(QueryRequest request, IdentityRecord role, string action, CancellationToken cancellationToken)
     {
         var resource = IdentityArn.Of(role);
-        var trust = RoleSessions.TrustOf(role)?.Decide(authorizer.QuestionOf(request, action, resource)) ?? PolicyDecision.Deny;
+        var trust = RoleSessions.FindTrustPolicy(role)?.Evaluate(authorizer.CreatePolicyRequest(request, action, resource)) ?? PolicyDecision.Deny;
         if (trust is PolicyDecision.Deny or PolicyDecision.None)
         {
             return false;
@@ -66,8 +66,8 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
             return false;
         }
 
-        var own = await authorizer.DecideAsync(request, action, resource, cancellationToken);
+        var identityDecision = await authorizer.EvaluateAsync(request, action, resource, cancellationToken);
         var isTrustEnough = trust == PolicyDecision.Allow && role.AccountId == request.AccountId && request.Caller.Session?.Policies is null;
-        return own == PolicyDecision.Allow || (own != PolicyDecision.Deny && isTrustEnough);
+        return identityDecision == PolicyDecision.Allow || (identityDecision != PolicyDecision.Deny && isTrustEnough);
     }
 }

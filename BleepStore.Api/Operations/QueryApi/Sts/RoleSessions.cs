@@ -14,7 +14,7 @@ namespace BleepStore.Api.Operations.QueryApi.Sts;
 /// <param name="Name">The session name.</param>
 /// <param name="Tags">The session tags.</param>
 /// <param name="SourceIdentity">The source identity, or null if unspecified.</param>
-internal sealed record RoleSessionTerms(string Name, ImmutableArray<KeyValuePair<string, string>> Tags, string? SourceIdentity)
+internal sealed record RoleSessionOptions(string Name, ImmutableArray<KeyValuePair<string, string>> Tags, string? SourceIdentity)
 {
     /// <summary>The maximum duration, applied in addition to the role's own limit.</summary>
     public int MaxSeconds { get; init; } = StsLimits.MaxRoleSeconds;
@@ -28,52 +28,52 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
 {
     /// <summary>Creates a session and returns its credentials.</summary>
     /// <param name="request">The request, which supplies the duration and session policies.</param>
-    /// <param name="writeMore">Writes additional response elements.</param>
-    public async ValueTask<QueryAnswer> BeginAsync(
-        QueryRequest request, IdentityRecord role, RoleSessionTerms terms, CancellationToken cancellationToken, Action<S3XmlWriter>? writeMore = null)
+    /// <param name="writeExtraElements">Writes additional response elements.</param>
+    public async ValueTask<QueryResponse> CreateAsync(
+        QueryRequest request, IdentityRecord role, RoleSessionOptions options, CancellationToken cancellationToken, Action<S3XmlWriter>? writeExtraElements = null)
     {
         var seconds = request.FindNumber("DurationSeconds", StsLimits.MinSeconds, StsLimits.MaxRoleSeconds);
         if (seconds > role.MaxSessionSeconds)
         {
-            return QueryErrors.ValidationError.Because("The requested DurationSeconds exceeds the MaxSessionDuration set for this role.");
+            return QueryErrors.ValidationError.WithMessage("The requested DurationSeconds exceeds the MaxSessionDuration set for this role.");
         }
 
-        if (seconds > terms.MaxSeconds)
+        if (seconds > options.MaxSeconds)
         {
-            return QueryErrors.ValidationError.Because("The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.");
+            return QueryErrors.ValidationError.WithMessage("The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.");
         }
 
         var policies = await request.FindSessionPoliciesAsync(metadata, role.AccountId, cancellationToken);
-        var size = SessionRequest.PackedSize(policies, terms.Tags);
-        var session = issuer.Begin(SessionKind.Role, terms.Name, seconds ?? StsLimits.DefaultRoleSeconds) with
+        var size = SessionRequest.PackedSize(policies, options.Tags);
+        var session = issuer.Begin(SessionKind.Role, options.Name, seconds ?? StsLimits.DefaultRoleSeconds) with
         {
             Role = role.Name,
             RoleArn = IdentityArn.Of(role),
             Policies = policies,
-            Tags = terms.Tags,
-            SourceIdentity = terms.SourceIdentity,
-            Identity = terms.Identity?.ForSession(),
+            Tags = options.Tags,
+            SourceIdentity = options.SourceIdentity,
+            Identity = options.Identity?.ForSession(),
         };
         var grant = SessionIssuer.Issue(role.AccountId, role, session, (request.Sender as Caller.Account)?.SourceKey);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             issuer.Write(xml, grant);
             xml.Start("AssumedRoleUser");
-            xml.Element("AssumedRoleId", $"{role.Id}:{terms.Name}");
-            xml.Element("Arn", IdentityArn.OfSession(AccountNumber.Of(role.AccountId), role.Name, terms.Name));
+            xml.Element("AssumedRoleId", $"{role.Id}:{options.Name}");
+            xml.Element("Arn", IdentityArn.ForSession(AccountNumber.Of(role.AccountId), role.Name, options.Name));
             xml.End();
-            if (policies is not null || !terms.Tags.IsEmpty)
+            if (policies is not null || !options.Tags.IsEmpty)
             {
                 xml.Element("PackedPolicySize", size);
             }
 
-            xml.Optional("SourceIdentity", terms.SourceIdentity);
-            writeMore?.Invoke(xml);
+            xml.Optional("SourceIdentity", options.SourceIdentity);
+            writeExtraElements?.Invoke(xml);
         });
     }
 
     /// <summary>Parses a role's trust policy. Returns null if it is invalid, in which case the role cannot be assumed.</summary>
-    public static PolicyDocument? TrustOf(IdentityRecord role)
+    public static PolicyDocument? FindTrustPolicy(IdentityRecord role)
     {
         try
         {

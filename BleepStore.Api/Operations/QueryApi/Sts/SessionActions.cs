@@ -14,60 +14,60 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
 {
     public IEnumerable<QueryAction> Actions =>
     [
-        new(QueryService.Sts, "GetCallerIdentity", WhoAsync) { NeedsPermission = false },
-        new(QueryService.Sts, "GetSessionToken", GetOwnAsync) { NeedsPermission = false },
-        new(QueryService.Sts, "GetFederationToken", FederateAsync),
+        new(QueryService.Sts, "GetCallerIdentity", GetCallerIdentityAsync) { NeedsPermission = false },
+        new(QueryService.Sts, "GetSessionToken", GetSessionTokenAsync) { NeedsPermission = false },
+        new(QueryService.Sts, "GetFederationToken", GetFederationTokenAsync),
     ];
 
-    private static ValueTask<QueryAnswer> WhoAsync(QueryRequest request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(QueryAnswer.Of(xml =>
+    private static ValueTask<QueryResponse> GetCallerIdentityAsync(QueryRequest request, CancellationToken cancellationToken)
+        => ValueTask.FromResult(QueryResponse.FromXml(xml =>
         {
             xml.Element("UserId", request.Caller.PrincipalId);
             xml.Element("Account", request.Caller.AccountNumber);
             xml.Element("Arn", request.Caller.Arn);
         }));
 
-    private async ValueTask<QueryAnswer> GetOwnAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetSessionTokenAsync(QueryRequest request, CancellationToken cancellationToken)
     {
-        var (user, refusal) = await FindUserAsync(request, "GetSessionToken", cancellationToken);
-        if (refusal is not null)
+        var (user, rejection) = await FindUserAsync(request, "GetSessionToken", cancellationToken);
+        if (rejection is not null)
         {
-            return refusal;
+            return rejection;
         }
 
-        var session = issuer.Begin(SessionKind.Own, "", SecondsOf(request));
+        var session = issuer.Begin(SessionKind.Own, "", ReadDurationSeconds(request));
         var grant = SessionIssuer.Issue(request.AccountId, user, session, request.Caller.SourceKey);
-        return QueryAnswer.Of(xml => issuer.Write(xml, grant));
+        return QueryResponse.FromXml(xml => issuer.Write(xml, grant));
     }
 
-    private async ValueTask<QueryAnswer> FederateAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> GetFederationTokenAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var name = request.GetSessionName("Name", StsLimits.MaxFederatedName);
-        var (user, refusal) = await FindUserAsync(request, "GetFederationToken", cancellationToken);
-        if (refusal is not null)
+        var (user, rejection) = await FindUserAsync(request, "GetFederationToken", cancellationToken);
+        if (rejection is not null)
         {
-            return refusal;
+            return rejection;
         }
 
         var policies = await request.FindSessionPoliciesAsync(metadata, request.AccountId, cancellationToken);
         var tags = request.Tags(StsLimits.MaxSessionTags);
-        var arn = IdentityArn.OfFederatedUser(request.Caller.AccountNumber, name);
+        var arn = IdentityArn.ForFederatedUser(request.Caller.AccountNumber, name);
 
         // Policies can grant access based on session tags, so unrestricted tagging would allow privilege escalation.
-        if (!tags.IsEmpty && !await authorizer.MayAsync(request, "sts:TagSession", arn, cancellationToken))
+        if (!tags.IsEmpty && !await authorizer.IsAllowedAsync(request, "sts:TagSession", arn, cancellationToken))
         {
-            return QueryErrors.AccessDenied.Because($"User: {request.Caller.Arn} is not authorized to perform: sts:TagSession on resource: {arn}");
+            return QueryErrors.AccessDenied.WithMessage($"User: {request.Caller.Arn} is not authorized to perform: sts:TagSession on resource: {arn}");
         }
 
         var size = SessionRequest.PackedSize(policies, tags);
-        var session = issuer.Begin(SessionKind.Federated, name, SecondsOf(request)) with
+        var session = issuer.Begin(SessionKind.Federated, name, ReadDurationSeconds(request)) with
         {
             // Without session policies, a federated session has only the permissions that bucket policies grant it.
             Policies = policies ?? [],
             Tags = tags,
         };
         var grant = SessionIssuer.Issue(request.AccountId, user, session, request.Caller.SourceKey);
-        return QueryAnswer.Of(xml =>
+        return QueryResponse.FromXml(xml =>
         {
             issuer.Write(xml, grant);
             xml.Start("FederatedUser");
@@ -83,7 +83,7 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
     {
         if (request.Caller.Session is not null)
         {
-            return (null, QueryErrors.AccessDenied.Because($"Cannot call {action} with session credentials"));
+            return (null, QueryErrors.AccessDenied.WithMessage($"Cannot call {action} with session credentials"));
         }
 
         if (request.Caller.User is not { } name)
@@ -95,9 +95,9 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
         return (user, user is null ? QueryErrors.InvalidClientTokenId : null);
     }
 
-    private static int SecondsOf(QueryRequest request)
+    private static int ReadDurationSeconds(QueryRequest request)
     {
-        var seconds = request.FindNumber("DurationSeconds", StsLimits.MinSeconds, StsLimits.MaxOwnSeconds) ?? StsLimits.DefaultOwnSeconds;
+        var seconds = request.FindNumber("DurationSeconds", StsLimits.MinSeconds, StsLimits.MaxSessionTokenSeconds) ?? StsLimits.DefaultSessionTokenSeconds;
         return request.Caller.User is null ? Math.Min(seconds, StsLimits.MaxRootSeconds) : seconds;
     }
 }

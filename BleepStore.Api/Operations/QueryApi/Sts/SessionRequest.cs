@@ -40,7 +40,7 @@ internal static class SessionRequest
         {
             var arn = member("arn") ?? throw QueryRequest.Missing("policyArns.member.arn");
             policies.Add((await metadata.FindManagedPolicyAsync(accountId, arn, cancellationToken))?.Arn
-                ?? throw new QueryException(QueryErrors.MalformedPolicyDocument.Because($"Policy {arn} does not exist or is not attachable.")));
+                ?? throw new QueryException(QueryErrors.MalformedPolicyDocument.WithMessage($"Policy {arn} does not exist or is not attachable.")));
         }
 
         if (policies.Count(policy => IdentityArn.TryParse(policy) is not null) > StsLimits.MaxPolicyArns)
@@ -55,8 +55,8 @@ internal static class SessionRequest
     /// <exception cref="QueryException">PackedPolicyTooLarge: the size exceeds the limit.</exception>
     public static int PackedSize(ImmutableArray<string>? policies, ImmutableArray<KeyValuePair<string, string>> tags)
     {
-        const int room = 2 * StsLimits.MaxPolicyCharacters;
+        const int limit = 2 * StsLimits.MaxPolicyCharacters;
         var size = (policies?.Sum(policy => policy.Length) ?? 0) + tags.Sum(tag => tag.Key.Length + tag.Value.Length);
-        return size <= room ? 100 * size / room : throw new QueryException(QueryErrors.PackedPolicyTooLarge);
+        return size <= limit ? 100 * size / limit : throw new QueryException(QueryErrors.PackedPolicyTooLarge);
     }
 }

@@ -7,8 +7,8 @@ internal static class StsLimits
     public const int MaxRoleSeconds = 43_200;
     public const int MaxChainedSeconds = 3600;
     public const int DefaultRoleSeconds = 3600;
-    public const int MaxOwnSeconds = 129_600;
-    public const int DefaultOwnSeconds = 43_200;
+    public const int MaxSessionTokenSeconds = 129_600;
+    public const int DefaultSessionTokenSeconds = 43_200;
     public const int MaxRootSeconds = 3600;
     public const int MaxPolicyCharacters = 2048;
     public const int MaxPolicyArns = 10;

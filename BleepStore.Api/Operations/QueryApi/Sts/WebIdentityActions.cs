@@ -12,13 +12,13 @@ namespace BleepStore.Api.Operations.QueryApi.Sts;
 /// https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
 /// </summary>
 internal sealed partial class WebIdentityActions(
-    IMetadataStore metadata, AccountDirectory accounts, WebIdentityTokens tokens, RoleSessions sessions, TimeProvider time, ILogger<WebIdentityActions> logger) : IQueryActions
+    IMetadataStore metadata, AccountDirectory accounts, WebIdentityValidator tokens, RoleSessions sessions, TimeProvider time, ILogger<WebIdentityActions> logger) : IQueryActions
 {
     private const string Assume = "sts:AssumeRoleWithWebIdentity";
 
     public IEnumerable<QueryAction> Actions => [new(QueryService.Sts, "AssumeRoleWithWebIdentity", AssumeAsync) { NeedsPermission = false, IsSigned = false }];
 
-    private async ValueTask<QueryAnswer> AssumeAsync(QueryRequest request, CancellationToken cancellationToken)
+    private async ValueTask<QueryResponse> AssumeAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var arn = request.Get("RoleArn");
         var name = request.GetSessionName("RoleSessionName", StsLimits.MaxSessionName);
@@ -30,12 +30,12 @@ internal sealed partial class WebIdentityActions(
 
         if (IdentityArn.TryParse(arn) is not { Type: "role" } parsed)
         {
-            return QueryErrors.ValidationError.Because($"{arn} is invalid");
+            return QueryErrors.ValidationError.WithMessage($"{arn} is invalid");
         }
 
         if (request.Find("ProviderId") is not null)
         {
-            return QueryErrors.NotImplemented.Because("Only tokens of OpenID Connect providers are taken, which need no ProviderId.");
+            return QueryErrors.NotImplemented.WithMessage("Only tokens of OpenID Connect providers are taken, which need no ProviderId.");
         }
 
         try
@@ -43,24 +43,24 @@ internal sealed partial class WebIdentityActions(
             var token = WebIdentityToken.Parse(text);
             var accountId = await accounts.FindIdAsync(parsed.Account, cancellationToken);
             var identity = await VerifyAsync(token, accountId, cancellationToken);
-            var terms = WebIdentityClaims.ReadTerms(token, name) with { Identity = identity };
-            return await FindRoleAsync(request, accountId!, parsed, terms, cancellationToken) is { } role
-                ? await sessions.BeginAsync(request, role, terms, cancellationToken, xml =>
+            var options = WebIdentityClaims.ReadSessionOptions(token, name) with { Identity = identity };
+            return await FindRoleAsync(request, accountId!, parsed, options, cancellationToken) is { } role
+                ? await sessions.CreateAsync(request, role, options, cancellationToken, xml =>
                 {
                     xml.Element("SubjectFromWebIdentityToken", identity.Subject);
                     xml.Element("Audience", identity.Claims["aud"][0]);
                     xml.Element("Provider", identity.Provider);
                 })
-                : QueryErrors.AccessDenied.Because($"Not authorized to perform {Assume}");
+                : QueryErrors.AccessDenied.WithMessage($"Not authorized to perform {Assume}");
         }
         catch (WebIdentityException e)
         {
             if (e.InnerException is { } cause)
             {
-                Log.NotVerified(logger, arn, e.Message, cause);
+                Log.TokenRejected(logger, arn, e.Message, cause);
             }
 
-            return ErrorOf(e.Fault).Because(e.Message);
+            return ErrorOf(e.Fault).WithMessage(e.Message);
         }
     }
 
@@ -75,18 +75,18 @@ internal sealed partial class WebIdentityActions(
 
     /// <summary>Returns the role if it exists and its trust policy allows the identity, session tags and source identity.</summary>
     private async ValueTask<IdentityRecord?> FindRoleAsync(
-        QueryRequest request, string accountId, IdentityArn arn, RoleSessionTerms terms, CancellationToken cancellationToken)
+        QueryRequest request, string accountId, IdentityArn arn, RoleSessionOptions options, CancellationToken cancellationToken)
     {
         if (await metadata.FindIdentityAsync(accountId, IdentityKind.Role, arn.Name, cancellationToken) is not { } role || role.Path != arn.Path
-            || RoleSessions.TrustOf(role) is not { } trust)
+            || RoleSessions.FindTrustPolicy(role) is not { } trust)
         {
             return null;
         }
 
-        var caller = new PolicyCaller { FederatedProvider = terms.Identity!.Provider };
-        var keys = new WebIdentityConditionKeys(terms, new QueryConditionKeys(request, time));
-        var needed = new[] { Assume, terms.Tags.IsEmpty ? null : "sts:TagSession", terms.SourceIdentity is null ? null : "sts:SetSourceIdentity" };
-        return needed.OfType<string>().All(action => trust.Decide(new PolicyQuestion(action, IdentityArn.Of(role), caller, keys)) == PolicyDecision.Allow) ? role : null;
+        var caller = new PolicyCaller { FederatedProvider = options.Identity!.Provider };
+        var keys = new WebIdentityConditionKeys(options, new QueryConditionKeys(request, time));
+        var needed = new[] { Assume, options.Tags.IsEmpty ? null : "sts:TagSession", options.SourceIdentity is null ? null : "sts:SetSourceIdentity" };
+        return needed.OfType<string>().All(action => trust.Evaluate(new PolicyRequest(action, IdentityArn.Of(role), caller, keys)) == PolicyDecision.Allow) ? role : null;
     }
 
     private static QueryError ErrorOf(WebIdentityFault fault) => fault switch
@@ -100,6 +100,6 @@ internal sealed partial class WebIdentityActions(
     private static partial class Log
     {
         [LoggerMessage(1511, LogLevel.Warning, "Rejected web identity token for {Role}: {Reason}")]
-        public static partial void NotVerified(ILogger logger, string role, string reason, Exception exception);
+        public static partial void TokenRejected(ILogger logger, string role, string reason, Exception exception);
     }
 }

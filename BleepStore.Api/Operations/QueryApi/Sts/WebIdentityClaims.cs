@@ -20,7 +20,7 @@ internal static class WebIdentityClaims
 
     /// <summary>Builds session options from the token's claims.</summary>
     /// <exception cref="WebIdentityException">The tags or source identity are invalid.</exception>
-    public static RoleSessionTerms ReadTerms(WebIdentityToken token, string name)
+    public static RoleSessionOptions ReadSessionOptions(WebIdentityToken token, string name)
     {
         var nested = token.Find(TagsClaim) is not { } claim ? []
             : ObjectsOf(claim).SelectMany(part => part.TryGetProperty(PrincipalTags, out var tags) && tags.ValueKind == JsonValueKind.Object ? tags.EnumerateObject().ToArray() : []);
@@ -35,7 +35,7 @@ internal static class WebIdentityClaims
             throw Rejected("tags");
         }
 
-        return new RoleSessionTerms(name, all, ReadSourceIdentity(token));
+        return new RoleSessionOptions(name, all, ReadSourceIdentity(token));
     }
 
     private static string? ReadSourceIdentity(WebIdentityToken token)

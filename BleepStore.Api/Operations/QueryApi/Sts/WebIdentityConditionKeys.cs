@@ -4,18 +4,18 @@ using BleepStore.Api.Rules.Policies;
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
 /// <summary>Provides trust policy condition keys for a web identity. Request parameters cannot substitute for token claims.</summary>
-internal sealed class WebIdentityConditionKeys(RoleSessionTerms terms, IConditionKeys request) : IConditionKeys
+internal sealed class WebIdentityConditionKeys(RoleSessionOptions options, IConditionKeys request) : IConditionKeys
 {
     private const string RequestTag = "aws:requesttag/";
 
     public ImmutableArray<string> Find(string key)
         => key switch
         {
-            "aws:tagkeys" => [.. terms.Tags.Select(tag => tag.Key)],
-            "sts:sourceidentity" => terms.SourceIdentity is { } source ? [source] : [],
+            "aws:tagkeys" => [.. options.Tags.Select(tag => tag.Key)],
+            "sts:sourceidentity" => options.SourceIdentity is { } source ? [source] : [],
             "sts:externalid" or "iam:policyarn" => [],
             _ when key.StartsWith(RequestTag, StringComparison.Ordinal)
-                => [.. terms.Tags.Where(tag => tag.Key.Equals(key[RequestTag.Length..], StringComparison.OrdinalIgnoreCase)).Select(tag => tag.Value)],
-            _ => terms.Identity!.Find(key) is { IsEmpty: false } found ? found : request.Find(key),
+                => [.. options.Tags.Where(tag => tag.Key.Equals(key[RequestTag.Length..], StringComparison.OrdinalIgnoreCase)).Select(tag => tag.Value)],
+            _ => options.Identity!.Find(key) is { IsEmpty: false } found ? found : request.Find(key),
         };
 }

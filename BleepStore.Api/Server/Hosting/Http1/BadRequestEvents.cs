@@ -26,17 +26,17 @@ internal sealed partial class BadRequestEvents(ILogger<BadRequestEvents> logger)
 
         if (features.Get<Http1Connection>() is { } connection)
         {
-            connection.Refuse(new Refusal(Refusal.ErrorOf(error)));
+            connection.Reject(new RequestRejection(RequestRejection.ToS3Error(error)));
         }
         else
         {
-            Log.Refused(logger, features.Get<IHttpConnectionFeature>()?.RemoteIpAddress?.ToString() ?? "-", error.StatusCode, Refusal.ErrorOf(error).Message);
+            Log.Rejected(logger, features.Get<IHttpConnectionFeature>()?.RemoteIpAddress?.ToString() ?? "-", error.StatusCode, RequestRejection.ToS3Error(error).Message);
         }
     }
 
     private static partial class Log
     {
         [LoggerMessage(1320, LogLevel.Information, "Rejected a request from {Remote} with status {Status}: {Reason}")]
-        public static partial void Refused(ILogger logger, string remote, int status, string reason);
+        public static partial void Rejected(ILogger logger, string remote, int status, string reason);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
     private readonly MutedWriter _output;
     private Action<object>? _heartbeat;
     private object? _heartbeatState;
-    private Refusal? _refusal;
+    private RequestRejection? _rejection;
 
     private Http1Connection(IDuplexPipe transport, ListenerFeature listener)
     {
@@ -36,8 +36,8 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
     /// <summary>Serves an HTTP/1.1 connection.</summary>
     /// <param name="connection">The connection after TLS termination.</param>
     /// <param name="server">Kestrel's HTTP connection handler.</param>
-    /// <param name="refusal">An error to return immediately, or null to serve requests normally.</param>
-    public static async Task ServeAsync(ConnectionContext connection, ConnectionDelegate server, Refusal? refusal = null)
+    /// <param name="rejection">An error to return immediately, or null to serve requests normally.</param>
+    public static async Task ServeAsync(ConnectionContext connection, ConnectionDelegate server, RequestRejection? rejection = null)
     {
         var transport = connection.Transport;
         var listener = connection.Features.GetRequiredFeature<ListenerFeature>();
@@ -48,13 +48,13 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
         connection.Transport = self;
         try
         {
-            self._refusal = refusal;
-            if (refusal is null)
+            self._rejection = rejection;
+            if (rejection is null)
             {
                 await server(connection);
             }
 
-            while (self._refusal is { } found)
+            while (self._rejection is { } found)
             {
                 self.Replace(found);
 
@@ -69,17 +69,17 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
             connection.Transport = transport;
         }
 
-        if (listener.Refusal is not null)
+        if (listener.Rejection is not null)
         {
             await DrainAsync(transport.Input, connection.ConnectionClosed);
         }
     }
 
     /// <summary>Records that Kestrel rejected a request, and discards the response it is about to write.</summary>
-    public void Refuse(Refusal refusal)
+    public void Reject(RequestRejection rejection)
     {
         _output.IsMuted = true;
-        _refusal = refusal;
+        _rejection = rejection;
     }
 
     // Keep only the latest callback. The timeout from an earlier run of the handler would otherwise abort the connection.
@@ -91,9 +91,9 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
 
     private void Beat() => _heartbeat?.Invoke(_heartbeatState!);
 
-    private void Replace(Refusal refusal)
+    private void Replace(RequestRejection rejection)
     {
-        _refusal = null;
+        _rejection = null;
         _heartbeat = null;
         _output.IsMuted = false;
         _listener.IsServing = false;
@@ -104,8 +104,8 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
             return;
         }
 
-        _listener.Refusal = refusal with { RequestLine = RequestLine.Of(head) };
-        _input.Replay(Encoding.ASCII.GetBytes($"{RequestLine.MethodOf(head)} / HTTP/1.1\r\nHost: refused\r\nConnection: close\r\n\r\n"));
+        _listener.Rejection = rejection with { RequestLine = RequestLine.Extract(head) };
+        _input.Replay(Encoding.ASCII.GetBytes($"{RequestLine.GetMethod(head)} / HTTP/1.1\r\nHost: refused\r\nConnection: close\r\n\r\n"));
     }
 
     // Closing a socket with unread data resets the connection, and the client may lose the response.

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Server.Hosting.Http1;
 /// <summary>A pipe writer that can be muted to discard Kestrel's own error responses.</summary>
 internal sealed class MutedWriter(PipeWriter inner) : PipeWriter
 {
-    private byte[] _swallowed = [];
+    private byte[] _discardBuffer = [];
 
     public bool IsMuted { get; set; }
 
@@ -13,9 +13,9 @@ internal sealed class MutedWriter(PipeWriter inner) : PipeWriter
 
     public override long UnflushedBytes => inner.UnflushedBytes;
 
-    public override Memory<byte> GetMemory(int sizeHint = 0) => IsMuted ? Swallow(sizeHint) : inner.GetMemory(sizeHint);
+    public override Memory<byte> GetMemory(int sizeHint = 0) => IsMuted ? GetDiscardBuffer(sizeHint) : inner.GetMemory(sizeHint);
 
-    public override Span<byte> GetSpan(int sizeHint = 0) => IsMuted ? Swallow(sizeHint) : inner.GetSpan(sizeHint);
+    public override Span<byte> GetSpan(int sizeHint = 0) => IsMuted ? GetDiscardBuffer(sizeHint) : inner.GetSpan(sizeHint);
 
     public override void Advance(int bytes)
     {
@@ -32,9 +32,9 @@ internal sealed class MutedWriter(PipeWriter inner) : PipeWriter
 
     public override void Complete(Exception? exception = null) => inner.Complete(exception);
 
-    private byte[] Swallow(int sizeHint)
+    private byte[] GetDiscardBuffer(int sizeHint)
     {
-        const int smallest = 4096;
-        return _swallowed.Length >= Math.Max(sizeHint, 1) ? _swallowed : _swallowed = new byte[Math.Max(sizeHint, smallest)];
+        const int minSize = 4096;
+        return _discardBuffer.Length >= Math.Max(sizeHint, 1) ? _discardBuffer : _discardBuffer = new byte[Math.Max(sizeHint, minSize)];
     }
 }

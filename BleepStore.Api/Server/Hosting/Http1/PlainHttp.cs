@@ -6,16 +6,16 @@ namespace BleepStore.Api.Server.Hosting.Http1;
 /// <summary>Detects plain HTTP on a TLS port so that the client gets an error response instead of a failed handshake.</summary>
 internal static class PlainHttp
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FirstByteTimeout = TimeSpan.FromSeconds(10);
 
-    public static Refusal Refusal { get; } = new(S3Errors.InvalidRequest.Because("This port speaks TLS: use https:// in the place of http://."));
+    public static RequestRejection Rejection { get; } = new(S3Errors.InvalidRequest.WithMessage("This port speaks TLS: use https:// in the place of http://."));
 
     /// <summary>Peeks at the first byte. An HTTP request starts with a letter; a TLS handshake does not.</summary>
     /// <exception cref="TimeoutException">The client sent no data.</exception>
-    public static async ValueTask<bool> IsSpokenAsync(ConnectionContext connection)
+    public static async ValueTask<bool> DetectAsync(ConnectionContext connection)
     {
         var input = connection.Transport.Input;
-        var result = await input.ReadAsync(connection.ConnectionClosed).AsTask().WaitAsync(Patience, connection.ConnectionClosed);
+        var result = await input.ReadAsync(connection.ConnectionClosed).AsTask().WaitAsync(FirstByteTimeout, connection.ConnectionClosed);
         var isPlain = !result.Buffer.IsEmpty && char.IsAsciiLetter((char)result.Buffer.FirstSpan[0]);
         input.AdvanceTo(result.Buffer.Start);
         return isPlain;

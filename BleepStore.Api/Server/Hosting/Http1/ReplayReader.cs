@@ -16,7 +16,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
     private bool _isHeld;
     private bool _isAtRequestLine;
     private ReadOnlySequence<byte> _replay;
-    private bool _wantsMore;
+    private bool _needsMoreData;
 
     /// <summary>The last buffer read if it starts with a request line; otherwise, empty.</summary>
     public ReadOnlySequence<byte> Head => _isHeld && _isAtRequestLine ? _last.Buffer : default;
@@ -31,14 +31,14 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
         }
 
         listener.IsAtRequestLine = true;
-        (_replay, _wantsMore) = (new ReadOnlySequence<byte>(bytes), false);
+        (_replay, _needsMoreData) = (new ReadOnlySequence<byte>(bytes), false);
     }
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (!_replay.IsEmpty)
         {
-            return _wantsMore ? ReadMoreAsync(cancellationToken) : new ValueTask<ReadResult>(new ReadResult(_replay, isCanceled: false, isCompleted: false));
+            return _needsMoreData ? ReadMoreAsync(cancellationToken) : new ValueTask<ReadResult>(new ReadResult(_replay, isCanceled: false, isCompleted: false));
         }
 
         Release();
@@ -51,7 +51,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
         if (!_replay.IsEmpty)
         {
             result = new ReadResult(_replay, isCanceled: false, isCompleted: false);
-            return !_wantsMore;
+            return !_needsMoreData;
         }
 
         Release();
@@ -64,7 +64,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
     {
         if (!_replay.IsEmpty)
         {
-            _wantsMore = _replay.Slice(examined).IsEmpty;
+            _needsMoreData = _replay.Slice(examined).IsEmpty;
             var rest = _replay.Slice(consumed);
             listener.IsAtRequestLine &= rest.Length == _replay.Length;
             _replay = rest;
@@ -114,7 +114,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
     {
         var result = await inner.ReadAsync(cancellationToken);
         _replay = new ReadOnlySequence<byte>([.. _replay.ToArray(), .. result.Buffer.ToArray()]);
-        _wantsMore = false;
+        _needsMoreData = false;
         inner.AdvanceTo(result.Buffer.End);
         return new ReadResult(_replay, result.IsCanceled, result.IsCompleted);
     }

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Server.Hosting.Http1;
 /// <summary>Inspects and repairs request lines that Kestrel rejected.</summary>
 internal static class RequestLine
 {
-    private const int MaxShown = 256;
+    private const int MaxLoggedLength = 256;
     private static readonly string[] Methods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
     /// <summary>
@@ -35,17 +35,17 @@ internal static class RequestLine
     }
 
     /// <summary>Returns the request line without its query, which may contain a signature. Empty if unknown.</summary>
-    public static string Of(ReadOnlySpan<byte> head)
+    public static string Extract(ReadOnlySpan<byte> head)
     {
         head = head.TrimStart("\r\n"u8);
         var end = head.IndexOfAny((byte)'\r', (byte)'\n', (byte)'?');
-        return Encoding.Latin1.GetString(head[..Math.Min(end < 0 ? head.Length : end, MaxShown)]);
+        return Encoding.Latin1.GetString(head[..Math.Min(end < 0 ? head.Length : end, MaxLoggedLength)]);
     }
 
     /// <summary>Returns the request method, which matters because a HEAD response must have no body.</summary>
-    public static string MethodOf(ReadOnlySpan<byte> head)
+    public static string GetMethod(ReadOnlySpan<byte> head)
     {
-        var line = Of(head);
+        var line = Extract(head);
         return Array.Find(Methods, method => line.StartsWith(method + " ", StringComparison.Ordinal)) ?? "GET";
     }
 }

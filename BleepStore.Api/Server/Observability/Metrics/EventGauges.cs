@@ -14,10 +14,10 @@ internal sealed class EventGauges
         }
 
         var meter = instruments.Meter;
-        meter.CreateObservableGauge("bleepstore_queue_pending", () => delivery.Waiting.Events, description: "Events awaiting delivery.");
-        meter.CreateObservableGauge("bleepstore_queue_dead_letter", () => delivery.Waiting.DeadLetters, description: "Events in the dead-letter queue.");
+        meter.CreateObservableGauge("bleepstore_queue_pending", () => delivery.Pending.Events, description: "Events awaiting delivery.");
+        meter.CreateObservableGauge("bleepstore_queue_dead_letter", () => delivery.Pending.DeadLetters, description: "Events in the dead-letter queue.");
         meter.CreateObservableCounter("bleepstore_queue_published_total", () => Read(counts, target => target.Delivered), description: "Events acknowledged by the target.");
-        meter.CreateObservableCounter("bleepstore_queue_failed_total", () => Read(counts, target => target.Refused), description: "Delivery attempts rejected by the target.");
+        meter.CreateObservableCounter("bleepstore_queue_failed_total", () => Read(counts, target => target.Rejected), description: "Delivery attempts rejected by the target.");
         meter.CreateObservableCounter(
             "bleepstore_queue_latency_seconds_total",
             () => Read(counts, target => target.Latency.TotalSeconds),

@@ -7,14 +7,14 @@ namespace BleepStore.Api.Server.Observability.Metrics;
 /// <summary>Publishes corruption and scrub metrics.</summary>
 internal sealed class IntegrityGauges
 {
-    private static readonly (DamageSource Source, string Label)[] Sources =
-        [(DamageSource.Read, "read"), (DamageSource.Scrub, "scrub"), (DamageSource.Fsck, "fsck")];
+    private static readonly (CorruptionSource Source, string Label)[] Sources =
+        [(CorruptionSource.Read, "read"), (CorruptionSource.Scrub, "scrub"), (CorruptionSource.Fsck, "fsck")];
 
-    public IntegrityGauges(StoreInstruments instruments, DamageCounts damage, IntegrityChecks checks)
+    public IntegrityGauges(StoreInstruments instruments, CorruptionCounters damage, IntegrityChecks checks)
     {
         instruments.Meter.CreateObservableCounter(
             "bleepstore_corrupt_blobs_total",
-            () => Sources.Select(source => new Measurement<long>(damage.Of(source.Source), new KeyValuePair<string, object?>("source", source.Label))),
+            () => Sources.Select(source => new Measurement<long>(damage.GetCount(source.Source), new KeyValuePair<string, object?>("source", source.Label))),
             description: "Corrupt or missing blobs detected, by source.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_running",

@@ -20,7 +20,7 @@ internal sealed class MetricFamily
     internal const int MaxSeries = 2000;
 
     // The runtime publishes these gauges as counters, so a scraper would treat every decrease as a reset.
-    private static readonly string[] MislabelledLevels = ["dotnet.thread_pool.thread.count", "dotnet.thread_pool.queue.length"];
+    private static readonly string[] GaugesReportedAsCounters = ["dotnet.thread_pool.thread.count", "dotnet.thread_pool.queue.length"];
 
     private const string OverflowLabels = "otel_metric_overflow=\"true\"";
 
@@ -98,7 +98,7 @@ internal sealed class MetricFamily
 
     private static MetricKind KindOf(Instrument instrument)
         => IsGeneric(instrument, typeof(Histogram<>)) ? MetricKind.Histogram
-        : MislabelledLevels.Contains(instrument.Name, StringComparer.Ordinal) ? MetricKind.Gauge
+        : GaugesReportedAsCounters.Contains(instrument.Name, StringComparer.Ordinal) ? MetricKind.Gauge
         : IsGeneric(instrument, typeof(Counter<>)) || IsGeneric(instrument, typeof(ObservableCounter<>)) ? MetricKind.Counter
         : MetricKind.Gauge;
 

@@ -29,7 +29,7 @@ internal sealed class MetricsRegistry : IDisposable
     }
 
     /// <summary>Polls observable instruments and passes each family to the callback in name order. Calls are serialized.</summary>
-    public void Collect(Action<MetricFamily> show)
+    public void Collect(Action<MetricFamily> export)
     {
         lock (_lock)
         {
@@ -50,7 +50,7 @@ internal sealed class MetricsRegistry : IDisposable
 
             foreach (var family in _families.Values)
             {
-                show(family);
+                export(family);
             }
         }
     }
@@ -59,7 +59,7 @@ internal sealed class MetricsRegistry : IDisposable
 
     private void Published(Instrument instrument, MeterListener listener)
     {
-        if (!IsShown(instrument.Meter))
+        if (!IsExported(instrument.Meter))
         {
             return;
         }
@@ -78,7 +78,7 @@ internal sealed class MetricsRegistry : IDisposable
         }
     }
 
-    private bool IsShown(Meter meter)
+    private bool IsExported(Meter meter)
         => meter.Name == "System.Runtime"
         || (ReferenceEquals(meter.Scope, _meters) && meter.Name.StartsWith(StoreInstruments.MeterName, StringComparison.Ordinal));
 

@@ -9,8 +9,8 @@ namespace BleepStore.Api.Server.Observability.Metrics;
 /// </summary>
 internal sealed partial class StoreGauges
 {
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromSeconds(2);
 
     private readonly IMetadataStore _metadata;
     private readonly TimeProvider _time;
@@ -34,7 +34,7 @@ internal sealed partial class StoreGauges
     {
         try
         {
-            await StartRefreshAsync().WaitAsync(Patience, _time, cancellationToken);
+            await StartRefreshAsync().WaitAsync(RefreshTimeout, _time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -52,7 +52,7 @@ internal sealed partial class StoreGauges
     {
         lock (_lock)
         {
-            if (_refresh.IsCompleted && (_refreshedAt is not { } at || _time.GetElapsedTime(at) >= Fresh))
+            if (_refresh.IsCompleted && (_refreshedAt is not { } at || _time.GetElapsedTime(at) >= CacheDuration))
             {
                 _refreshedAt = _time.GetTimestamp();
                 _refresh = Task.Run(CountAsync);
@@ -66,8 +66,8 @@ internal sealed partial class StoreGauges
     {
         try
         {
-            using var patience = new CancellationTokenSource(Patience, _time);
-            _counters = await _metadata.CountAllAsync(patience.Token);
+            using var timeout = new CancellationTokenSource(RefreshTimeout, _time);
+            _counters = await _metadata.CountAllAsync(timeout.Token);
         }
         catch (Exception e)
         {

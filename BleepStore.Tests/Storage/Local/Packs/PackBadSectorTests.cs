@@ -39,7 +39,7 @@ public sealed class PackBadSectorTests
             await store.Storage.DeleteAsync(blob, Token);
         }
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
         File.Exists(path).ShouldBeTrue();
         File.Exists(table).ShouldBeFalse();
 

@@ -27,9 +27,9 @@ public sealed class PackCompactionTests
         var (path, live, dead) = await MostlyDeadAsync(store);
         long before = new FileInfo(path).Length;
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
-        store.Packs.Upkeep.Compactions.ShouldBe(1);
+        store.Packs.Compactor.Compactions.ShouldBe(1);
         new FileInfo(path).Length.ShouldBeLessThan(before / 2);
         await ShouldHoldAsync(store, live, dead);
         await store.RestartAsync();
@@ -46,7 +46,7 @@ public sealed class PackCompactionTests
         var (path, live, dead) = await MostlyDeadAsync(store);
         while (live.Count > 1)
         {
-            await store.Packs.Upkeep.PassAsync(Token);
+            await store.Packs.Compactor.PassAsync(Token);
             await ShouldHoldAsync(store, live, dead);
             int half = live.Count / 3;
             await Task.WhenAll(live[half..].Where(blob => blob != live[0]).Select(blob => store.Storage.DeleteAsync(blob, Token).AsTask()));
@@ -54,7 +54,7 @@ public sealed class PackCompactionTests
             live = [.. live.Except(dead)];
         }
 
-        store.Packs.Upkeep.Compactions.ShouldBeGreaterThan(1);
+        store.Packs.Compactor.Compactions.ShouldBeGreaterThan(1);
         await store.Storage.DeleteAsync(live[0], Token);
         File.Exists(path).ShouldBeFalse();
         File.Exists(Path.ChangeExtension(path, ".idx")).ShouldBeFalse();
@@ -70,15 +70,15 @@ public sealed class PackCompactionTests
         await using var store = new LocalStore(new StopAt(point), Options);
         var (_, live, dead) = await MostlyDeadAsync(store);
 
-        await Should.ThrowAsync<StoppedException>(() => store.Packs.Upkeep.PassAsync(Token));
+        await Should.ThrowAsync<StoppedException>(() => store.Packs.Compactor.PassAsync(Token));
         await ShouldHoldAsync(store, live, dead);
         await store.RestartAsync();
         await ShouldHoldAsync(store, live, dead);
         store.Leftovers().ShouldBeEmpty();
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
         await ShouldHoldAsync(store, live, dead);
-        store.Packs.Upkeep.Compactions.ShouldBe(point == BlobCrashPoints.PackCopied ? 1 : 0);
+        store.Packs.Compactor.Compactions.ShouldBe(point == BlobCrashPoints.PackCopied ? 1 : 0);
     }
 
     [Theory]
@@ -92,13 +92,13 @@ public sealed class PackCompactionTests
         var (_, live, dead) = await MostlyDeadAsync(store);
         store.FileSystem.Fail(operation, 1, DiskErrors.Full);
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
-        store.Packs.Upkeep.Compactions.ShouldBe(0);
+        store.Packs.Compactor.Compactions.ShouldBe(0);
         store.Leftovers().ShouldBeEmpty();
         await ShouldHoldAsync(store, live, dead);
-        await store.Packs.Upkeep.PassAsync(Token);
-        store.Packs.Upkeep.Compactions.ShouldBe(1);
+        await store.Packs.Compactor.PassAsync(Token);
+        store.Packs.Compactor.Compactions.ShouldBe(1);
         await ShouldHoldAsync(store, live, dead);
     }
 
@@ -108,9 +108,9 @@ public sealed class PackCompactionTests
         await using var store = new LocalStore(packs: Options with { UpkeepFreeBytes = long.MaxValue / 2 });
         var (_, live, dead) = await MostlyDeadAsync(store);
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
-        store.Packs.Upkeep.Compactions.ShouldBe(0);
+        store.Packs.Compactor.Compactions.ShouldBe(0);
         await ShouldHoldAsync(store, live, dead);
     }
 
@@ -124,9 +124,9 @@ public sealed class PackCompactionTests
         before[at] ^= 4;
         await File.WriteAllBytesAsync(path, before, Token);
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
-        store.Packs.Upkeep.Compactions.ShouldBe(0);
+        store.Packs.Compactor.Compactions.ShouldBe(0);
         (await File.ReadAllBytesAsync(path, Token)).ShouldBe(before);
         await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(live[1], 0, BlobLength));
         live.RemoveAt(1);
@@ -146,20 +146,20 @@ public sealed class PackCompactionTests
         byte[] before = await File.ReadAllBytesAsync(path, Token);
         store.FileSystem.BadStretches.Add((path, store.PackOf(live[1]).Offset + at, 100));
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
         store.FileSystem.ResetCounts();
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
         store.FileSystem.Count(FileOperation.Create).ShouldBe(0);
-        store.Packs.Upkeep.Compactions.ShouldBe(0);
+        store.Packs.Compactor.Compactions.ShouldBe(0);
         store.Leftovers().ShouldBeEmpty();
         (await File.ReadAllBytesAsync(path, Token)).ShouldBe(before);
 
         // A later start may find the disk better.
         store.FileSystem.BadStretches.Clear();
         await store.RestartAsync();
-        await store.Packs.Upkeep.PassAsync(Token);
-        store.Packs.Upkeep.Compactions.ShouldBe(1);
+        await store.Packs.Compactor.PassAsync(Token);
+        store.Packs.Compactor.Compactions.ShouldBe(1);
     }
 
     [Fact]
@@ -174,7 +174,7 @@ public sealed class PackCompactionTests
             await store.Storage.DeleteAsync(live[0], Token);
             copy.CopyStride();
             copy.IsComplete.ShouldBeTrue();
-            copy.HasDamage.ShouldBeFalse();
+            copy.IsCorrupt.ShouldBeFalse();
             await store.Storage.DeleteAsync(live[1], Token);
             copy.Publish();
         }
@@ -200,9 +200,9 @@ public sealed class PackCompactionTests
         await using var stream = await store.Storage.OpenAsync(kept, 0, 150_000, Token);
         store.FileSystem.CannotPunch = true;
         await Task.WhenAll(gone[..^1].Select(blob => store.Storage.DeleteAsync(blob, Token).AsTask()));
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
-        store.Packs.Upkeep.Compactions.ShouldBe(1);
+        store.Packs.Compactor.Compactions.ShouldBe(1);
         var bytes = new byte[150_000];
         await stream!.ReadExactlyAsync(bytes, Token);
         bytes.ShouldBe(TestBytes.Make(150_000));
@@ -216,14 +216,14 @@ public sealed class PackCompactionTests
         {
             var (first, live, dead) = await MostlyDeadAsync(store);
             var begun = Stopwatch.StartNew();
-            while (store.Packs.Upkeep.Compactions == 0 && begun.Elapsed < Patience.Limit)
+            while (store.Packs.Compactor.Compactions == 0 && begun.Elapsed < TestTimeout.Limit)
             {
                 var (_, moreLive, moreDead) = await MostlyDeadAsync(store);
                 (live, dead) = ([.. live, .. moreLive], [.. dead, .. moreDead]);
                 await Task.Delay(20, Token);
             }
 
-            store.Packs.Upkeep.Compactions.ShouldBeGreaterThan(0);
+            store.Packs.Compactor.Compactions.ShouldBeGreaterThan(0);
             new FileInfo(first).Length.ShouldBeGreaterThan(Options.PackSizeBytes);
             await ShouldHoldAsync(store, live, dead);
         }
@@ -253,9 +253,9 @@ public sealed class PackCompactionTests
         }
 
         await Task.WhenAll(dead.Select(blob => store.Storage.DeleteAsync(blob, Token).AsTask()));
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
-        store.Packs.Upkeep.Compactions.ShouldBe(isRefused ? 1 : 0);
+        store.Packs.Compactor.Compactions.ShouldBe(isRefused ? 1 : 0);
         (await store.ReadAsync(blobs[0], 0, 60_000)).ShouldBe(TestBytes.Make(60_000));
         (await store.ListAsync()).ShouldBe([blobs[0], blobs[^1]], ignoreOrder: true);
     }

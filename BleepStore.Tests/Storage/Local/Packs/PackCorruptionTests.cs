@@ -75,7 +75,7 @@ public sealed class PackCorruptionTests
         }
 
         // It is still there for whoever can mend it, until it is deleted itself.
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
         File.Exists(path).ShouldBeTrue();
         await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(blobs[2], 0, length));
         await store.Storage.DeleteAsync(blobs[2], Token);

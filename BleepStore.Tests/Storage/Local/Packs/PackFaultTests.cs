@@ -84,7 +84,7 @@ public sealed class PackFaultTests
         await File.WriteAllBytesAsync(Path.Combine(store.Root, "packs", "0000000000000001.pack"), [], Token);
         await store.RestartAsync();
 
-        await store.Packs.Upkeep.PassAsync(Token);
+        await store.Packs.Compactor.PassAsync(Token);
 
         store.PackFiles().ShouldBe([store.PackOf(blob).Path]);
         await ShouldHoldAsync(store, [blob]);

@@ -28,7 +28,7 @@ public sealed class PackGroupTests
         await store.RestartAsync();
         File.Delete(Path.ChangeExtension(store.PackOf(blobs[0]).Path, ".idx"));
         (await store.ListAsync()).ShouldBe(blobs, ignoreOrder: true);
-        PackOf(store, blobs[0]).ReadTable()!.HasDamage.ShouldBeFalse();
+        PackOf(store, blobs[0]).ReadTable()!.IsCorrupt.ShouldBeFalse();
     }
 
     [Theory]
@@ -46,7 +46,7 @@ public sealed class PackGroupTests
 
         foreach (var write in group)
         {
-            await Should.ThrowAsync<InvalidOperationException>(() => write.WaitAsync(Patience.Limit, Token));
+            await Should.ThrowAsync<InvalidOperationException>(() => write.WaitAsync(TestTimeout.Limit, Token));
         }
 
         var blobs = new List<StoredBlob> { await first, await store.WriteAsync(2000) };

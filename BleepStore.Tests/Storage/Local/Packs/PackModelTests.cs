@@ -48,10 +48,10 @@ public sealed class PackModelTests(ITestOutputHelper output)
                     deleted.AddRange(victims);
                     break;
                 case < 93:
-                    await store.Packs.Upkeep.PassAsync(Token);
+                    await store.Packs.Compactor.PassAsync(Token);
                     break;
                 case 93:
-                    compactions += store.Packs.Upkeep.Compactions;
+                    compactions += store.Packs.Compactor.Compactions;
                     await store.RestartAsync();
                     break;
                 case 94:
@@ -73,7 +73,7 @@ public sealed class PackModelTests(ITestOutputHelper output)
             (await store.ReadAsync(blob, 0, blob.Length)).ShouldBe(TestBytes.Make(blob.Length));
         }
 
-        compactions += store.Packs.Upkeep.Compactions;
+        compactions += store.Packs.Compactor.Compactions;
         output.WriteLine($"{model.Count} alive, {deleted.Count} deleted, {compactions} compactions, {store.PackFiles().Length} packs");
         compactions.ShouldBeGreaterThan(0);
     }
@@ -91,7 +91,7 @@ public sealed class PackModelTests(ITestOutputHelper output)
             {
                 while (!ended.IsCancellationRequested)
                 {
-                    await store.Packs.Upkeep.PassAsync(Token);
+                    await store.Packs.Compactor.PassAsync(Token);
                     await Task.Yield();
                 }
             },
@@ -100,7 +100,7 @@ public sealed class PackModelTests(ITestOutputHelper output)
         await ended.CancelAsync();
         await upkeep;
 
-        output.WriteLine($"{alive.Count} alive, {dead.Count} deleted, {store.Packs.Upkeep.Compactions} compactions");
+        output.WriteLine($"{alive.Count} alive, {dead.Count} deleted, {store.Packs.Compactor.Compactions} compactions");
         store.FatalErrors.Errors.ShouldBeEmpty();
         for (int start = 0; start < 2; start++)
         {

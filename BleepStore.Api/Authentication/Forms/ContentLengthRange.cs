@@ -1,0 +1,52 @@
+using System.Globalization;
+using System.Text.Json;
+using BleepStore.Api.Wire.Protocol;
+
+namespace BleepStore.Api.Authentication.Forms;
+
+/// <summary>The <c>content-length-range</c> condition of a POST policy, in bytes.</summary>
+internal readonly record struct ContentLengthRange(long Min, long Max)
+{
+    private const string Operation = "content-length-range";
+
+    public static readonly ContentLengthRange Any = new(0, long.MaxValue);
+
+    /// <summary>Returns the intersection of two ranges.</summary>
+    public ContentLengthRange Intersect(ContentLengthRange other) => new(Math.Max(Min, other.Min), Math.Min(Max, other.Max));
+
+    /// <summary>Parses the condition. Returns null if it is a different kind of condition.</summary>
+    /// <exception cref="S3Exception">InvalidPolicyDocument if the range is malformed, or AccessDenied if a bound is a non-numeric string.</exception>
+    public static ContentLengthRange? TryRead(JsonElement element)
+    {
+        if (element.ValueKind != JsonValueKind.Array || element.GetArrayLength() == 0 || element[0].ValueKind != JsonValueKind.String
+            || !element[0].GetString()!.Equals(Operation, StringComparison.OrdinalIgnoreCase))
+        {
+            return null;
+        }
+
+        if (element.GetArrayLength() == 3 && (IsNonNumericString(element[1]) || IsNonNumericString(element[2])))
+        {
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage(
+                $"Invalid according to Policy: Policy Condition failed: {element.GetRawText()}"));
+        }
+
+        return element.GetArrayLength() != 3 ? throw PostPolicy.WrongNumberOfArguments(Operation)
+            : ReadBytes(element[1]) is { } min && ReadBytes(element[2]) is { } max ? new ContentLengthRange(min, max)
+            : element.EnumerateArray().All(item => item.ValueKind is JsonValueKind.Number or JsonValueKind.String)
+                ? throw new S3Exception(S3Errors.InvalidPolicyDocument.WithMessage($"Invalid Policy: Invalid {Operation} condition."))
+            : throw PostPolicy.InvalidJson();
+    }
+
+    private static bool IsNonNumericString(JsonElement element)
+        => element.ValueKind == JsonValueKind.String && !decimal.TryParse(element.GetString(), NumberStyles.Float, CultureInfo.InvariantCulture, out _);
+
+    // Some clients encode the numbers as strings.
+    private static long? ReadBytes(JsonElement element)
+        => element.ValueKind is JsonValueKind.Number or JsonValueKind.String && S3Number.TryParse(element.ToString(), out long bytes) ? bytes : null;
+}
+
+/// <summary>Information about a form's file that is available before reading it.</summary>
+/// <param name="Allowed">The size range that the policy allows.</param>
+/// <param name="EstimatedBytes">The file size estimated from Content-Length.</param>
+/// <param name="IsV4">Whether the policy is signed with SigV4.</param>
+internal sealed record FormUpload(ContentLengthRange Allowed, long EstimatedBytes, bool IsV4);

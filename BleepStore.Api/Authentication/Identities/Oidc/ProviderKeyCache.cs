@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using Microsoft.IdentityModel.Tokens;
+
+namespace BleepStore.Api.Authentication.Identities.Oidc;
+
+/// <summary>
+/// A thread-safe cache of one provider's signing keys. Keys are fetched on first use, after an hour, and on an unknown key ID. Fetches are limited to
+/// a burst of five, then one every ten seconds.
+/// </summary>
+internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> fetch, TimeProvider time) : IDisposable
+{
+    private const int MaxBurst = 5;
+    private static readonly TimeSpan Lifetime = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxStaleness = TimeSpan.FromDays(1);
+    private static readonly TimeSpan RefillInterval = TimeSpan.FromSeconds(10);
+
+    private readonly SemaphoreSlim _fetchLock = new(initialCount: 1, maxCount: 1);
+    private Fetched? _last;
+    private ImmutableArray<SecurityKey> _known = [];
+    private DateTimeOffset _knownAt;
+    private double _tokens = MaxBurst;
+    private DateTimeOffset _refilledAt = time.GetUtcNow();
+
+    /// <summary>Returns the candidate signing keys for a token.</summary>
+    /// <param name="keyId">The token's key ID, or null to return all keys.</param>
+    /// <exception cref="WebIdentityException">No key matches, or the provider is unreachable.</exception>
+    public async ValueTask<ImmutableArray<SecurityKey>> FindAsync(string? keyId, CancellationToken cancellationToken)
+    {
+        var seen = Volatile.Read(ref _last);
+        if (IsFresh(seen) && Matching(seen!.Keys, keyId) is { IsEmpty: false } known)
+        {
+            return known;
+        }
+
+        await _fetchLock.WaitAsync(cancellationToken);
+        try
+        {
+            // Skip the fetch if another caller completed one while this caller was waiting.
+            if (ReferenceEquals(seen, _last) && TryTakeToken())
+            {
+                Volatile.Write(ref _last, await FetchAsync());
+            }
+
+            return Matching(_known, keyId) is { IsEmpty: false } found ? found : throw MissingKey(_last?.Fault);
+        }
+        finally
+        {
+            _fetchLock.Release();
+        }
+    }
+
+    public void Dispose() => _fetchLock.Dispose();
+
+    private bool IsFresh(Fetched? fetched) => fetched is { Fault: null } && time.GetUtcNow() - fetched.At < Lifetime;
+
+    // During a provider outage, keep using the cached keys for up to a day.
+    private async Task<Fetched> FetchAsync()
+    {
+        try
+        {
+            (_known, _knownAt) = (await fetch(), time.GetUtcNow());
+            return new Fetched(_known, Fault: null, _knownAt);
+        }
+        catch (WebIdentityException e)
+        {
+            _known = time.GetUtcNow() - _knownAt < MaxStaleness ? _known : [];
+            return new Fetched(_known, e, time.GetUtcNow());
+        }
+    }
+
+    private bool TryTakeToken()
+    {
+        var now = time.GetUtcNow();
+        _tokens = Math.Clamp(_tokens + ((now - _refilledAt) / RefillInterval), 0, MaxBurst);
+        _refilledAt = now;
+        if (_tokens < 1)
+        {
+            return false;
+        }
+
+        _tokens--;
+        return true;
+    }
+
+    private static WebIdentityException MissingKey(WebIdentityException? cause) => cause is null
+        ? WebIdentityException.NoKeys("it has no key of that id.")
+        : new WebIdentityException(cause.Fault, cause.Message, cause);
+
+    private static ImmutableArray<SecurityKey> Matching(ImmutableArray<SecurityKey> keys, string? keyId)
+        => string.IsNullOrEmpty(keyId) ? keys : keys.RemoveAll(key => !string.IsNullOrEmpty(key.KeyId) && key.KeyId != keyId);
+
+    private sealed record Fetched(ImmutableArray<SecurityKey> Keys, WebIdentityException? Fault, DateTimeOffset At);
+}

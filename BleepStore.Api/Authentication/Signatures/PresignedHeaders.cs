@@ -1,0 +1,98 @@
+using System.Collections.Frozen;
+using BleepStore.Api.Wire.Checksums;
+using BleepStore.Api.Wire.Protocol;
+
+namespace BleepStore.Api.Authentication.Signatures;
+
+/// <summary>
+/// Promotes query parameters of a presigned URL to headers. SDKs move signed headers into the query so that the URL's user need not send them.
+/// Signatures, routing, policies and handlers then treat them as ordinary headers.
+/// </summary>
+internal static class PresignedHeaders
+{
+    // Standard headers that are promoted, in addition to x-amz-* and any header listed as signed.
+    private static readonly FrozenSet<string> StandardHeaders = FrozenSet.ToFrozenSet(
+    [
+        "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-MD5", "Content-Type", "Expires", "If-Match",
+        "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since", "Range",
+    ], StringComparer.OrdinalIgnoreCase);
+
+    // SDKs add the checksum of an empty body when presigning, so S3 honors a checksum only if it is a signed header.
+    private static readonly FrozenSet<string> SignedOnlyHeaders = FrozenSet.ToFrozenSet(
+        [.. ChecksumAlgorithms.HeaderNames, "x-amz-sdk-checksum-algorithm"], StringComparer.OrdinalIgnoreCase);
+
+    // Signature parameters and connection-level headers are never promoted.
+    private static readonly FrozenSet<string> ExcludedHeaders = FrozenSet.ToFrozenSet(
+    [
+        "X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "X-Amz-Signature", "X-Amz-Security-Token",
+        "Authorization", "Connection", "Content-Length", "Host", "Origin", "Transfer-Encoding",
+    ], StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Returns true if the parameter represents a header in a presigned URL.</summary>
+    public static bool IsHeader(string parameter)
+        => !ExcludedHeaders.Contains(parameter) && (StandardHeaders.Contains(parameter) || IsAmz(parameter));
+
+    /// <summary>Merges promoted parameters with the request headers. Returns the original dictionary if there are none.</summary>
+    /// <param name="promotedNames">The names of the promoted parameters.</param>
+    public static IHeaderDictionary Merge(IHeaderDictionary sent, S3Query query, out IReadOnlySet<string> promotedNames)
+    {
+        promotedNames = FrozenSet<string>.Empty;
+        var signed = query["X-Amz-SignedHeaders"];
+        if (signed is null && !query.Contains("AWSAccessKeyId"))
+        {
+            return sent;
+        }
+
+        HeaderDictionary? all = null;
+        HashSet<string>? added = null;
+        foreach (var parameter in query.Parameters)
+        {
+            // A signed header takes precedence over the query, but an unsigned one must not override a signed parameter. Unsigned x-amz-* headers are
+            // kept so that verification can reject them.
+            var isSigned = IsListed(signed, parameter.Name);
+            if (!(isSigned ? !ExcludedHeaders.Contains(parameter.Name) : IsHeader(parameter.Name) && !SignedOnlyHeaders.Contains(parameter.Name))
+                || (signed is null && parameter.Name == "Expires")
+                || (sent.ContainsKey(parameter.Name) && (signed is null || isSigned || IsAmz(parameter.Name))))
+            {
+                continue;
+            }
+
+            // The first of any duplicate parameters wins, as in signature verification.
+            added ??= new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+            if (added.Add(parameter.Name))
+            {
+                all ??= Copy(sent);
+                all[parameter.Name] = parameter.Value;
+            }
+        }
+
+        promotedNames = added ?? promotedNames;
+        return all ?? sent;
+    }
+
+    private static bool IsAmz(string name) => name.StartsWith("x-amz-", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsListed(ReadOnlySpan<char> list, ReadOnlySpan<char> name)
+    {
+        foreach (var range in list.Split(';'))
+        {
+            if (list[range].Equals(name, StringComparison.OrdinalIgnoreCase))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static HeaderDictionary Copy(IHeaderDictionary sent)
+    {
+        var copy = new HeaderDictionary(sent.Count + 4);
+        foreach (var (name, values) in sent)
+        {
+            copy[name] = values;
+        }
+
+        return copy;
+    }
+}

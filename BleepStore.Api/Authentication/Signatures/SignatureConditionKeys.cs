@@ -1,0 +1,35 @@
+using System.Globalization;
+
+namespace BleepStore.Api.Authentication.Signatures;
+
+/// <summary>Values of the signature condition keys: https://docs.aws.amazon.com/AmazonS3/latest/API/bucket-policy-s3-sigv4-conditions.html</summary>
+internal static class SignatureConditionKeys
+{
+    /// <summary>Returns <c>s3:authType</c>, or null for an anonymous request.</summary>
+    public static string? AuthType(VerifiedRequest request)
+        => !request.IsSigned ? null : request.Upload is not null ? "POST" : request.IsPresigned ? "REST-QUERY-STRING" : "REST-HEADER";
+
+    /// <summary>Returns <c>s3:signatureversion</c> (<c>AWS</c> for SigV2), or null for an anonymous request.</summary>
+    public static string? Version(VerifiedRequest request)
+        => !request.IsSigned ? null : IsV4(request) ? SignatureV4.Algorithm : "AWS";
+
+    /// <summary>Returns the signature's age, or null if the signing time is unknown.</summary>
+    public static TimeSpan? Age(VerifiedRequest request, DateTimeOffset now)
+    {
+        if (!request.IsSigned || request.Upload is not null)
+        {
+            return null;
+        }
+
+        var date = request.IsPresigned ? request.Query["X-Amz-Date"] : request.Incoming.Header("x-amz-date") ?? request.Incoming.Header("Date");
+        return DateTimeOffset.TryParseExact(
+            date, ["yyyyMMdd'T'HHmmss'Z'", "r"], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var signed)
+            ? now - signed
+            : null;
+    }
+
+    private static bool IsV4(VerifiedRequest request)
+        => request.Upload is { } upload ? upload.IsV4
+            : request.IsPresigned ? request.Query.Contains("X-Amz-Algorithm")
+            : request.Incoming.Header("Authorization")?.StartsWith(SignatureV4.Algorithm, StringComparison.Ordinal) == true;
+}

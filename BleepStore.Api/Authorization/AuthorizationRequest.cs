@@ -1,0 +1,28 @@
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Requests;
+using BleepStore.Api.Rules.Policies;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Authorization;
+
+/// <summary>A required permission and the context needed to evaluate it.</summary>
+/// <param name="Bucket">The target bucket, or null for a service-level permission.</param>
+/// <param name="Object">The target object, or null if it is missing or was not loaded.</param>
+internal readonly record struct AuthorizationRequest(
+    VerifiedRequest Request, S3OperationDefinition Definition, AccessRequirement Requirement, BucketRecord? Bucket, ObjectRecord? Object)
+{
+    /// <summary>The request body, if it was read for policy conditions.</summary>
+    public ReadOnlyMemory<byte> Document { get; init; }
+
+    /// <summary>Tests whether the caller may also overwrite or delete other accounts' objects, which a bucket ACL cannot grant.</summary>
+    public bool IncludesOtherOwners { get; init; }
+
+    public Caller Caller => Request.Caller;
+
+    public bool IsObjectMissing => Requirement.Resource == S3Resource.Object && Object is null;
+
+    /// <summary>The ARN of the target resource.</summary>
+    public string Resource => BucketPolicyRules.Arn(Requirement.Bucket ?? "*", Requirement.Key);
+
+    public AuthorizationRequest WithRequirement(AccessRequirement requirement) => this with { Requirement = requirement };
+}

@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Wire.Xml;
+using ObjectTags = BleepStore.Api.Wire.Xml.Tags;
+
+namespace BleepStore.Api.Authorization;
+
+/// <summary>Condition key values taken from the request body. A malformed body yields no values and is rejected later by its handler.</summary>
+internal sealed record BodyConditionValues
+{
+    private static readonly BodyConditionValues Empty = new();
+
+    /// <summary>Tags of PutObjectTagging; null in other documents.</summary>
+    public ImmutableArray<KeyValuePair<string, string>>? Tags { get; private init; }
+
+    public string? LocationConstraint { get; private init; }
+
+    /// <summary>Extracts the values from an XML document with the given root element.</summary>
+    public static BodyConditionValues Read(ReadOnlyMemory<byte> document, string root)
+    {
+        if (document.IsEmpty)
+        {
+            return Empty;
+        }
+
+        try
+        {
+            return root switch
+            {
+                "Tagging" => new BodyConditionValues { Tags = ObjectTags.FromXml(document) },
+                "CreateBucketConfiguration" => new BodyConditionValues { LocationConstraint = XmlNode.Parse(document, root).ChildText("LocationConstraint") },
+                _ => Empty,
+            };
+        }
+        catch (S3Exception)
+        {
+            return Empty;
+        }
+    }
+}

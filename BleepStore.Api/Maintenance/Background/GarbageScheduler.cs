@@ -1,0 +1,147 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Maintenance.Background;
+
+/// <summary>
+/// Chooses the garbage to collect next: entries that a reader has released, then new entries, and periodically the entries skipped earlier. A slow
+/// reader, a backup, or a failing disk therefore does not block other garbage. Not thread safe.
+/// </summary>
+internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider time)
+{
+    // Most skipped entries are still in use, so retry passes read large pages.
+    private const int RowsPerRetryPage = 1000;
+
+    private static readonly TimeSpan RoundInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LongestRoundInterval = TimeSpan.FromMinutes(5);
+
+    // Entries that a reader has pinned individually. The active readers bound its size.
+    private readonly List<GarbageEntry> _held = [];
+    private (long Sequence, int Ordinal)? _seen;
+    private (long Sequence, int Ordinal)? _round;
+    private bool _isInRound;
+    private bool _hasSkipped;
+    private long _since;
+    private TimeSpan _pause;
+
+    /// <summary>Returns up to <paramref name="limit"/> entries that are not in use, and whether more may be available now.</summary>
+    /// <param name="upTo">The highest sequence that may be collected.</param>
+    /// <param name="held">The content that readers are using.</param>
+    public async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> NextAsync(long upTo, HeldContents held, int limit, CancellationToken cancellationToken)
+    {
+        var entries = TakeReleased(held, limit);
+        if (entries.Count > 0)
+        {
+            return (entries, HasMore: true);
+        }
+
+        var page = await metadata.ReadGarbageAsync(_seen, upTo, limit, cancellationToken);
+        if (page.IsEmpty)
+        {
+            return IsRoundDue() ? await ContinueRetryPassAsync(held, limit, cancellationToken) : (entries, HasMore: false);
+        }
+
+        foreach (var entry in page)
+        {
+            Classify(entry, held, entries);
+        }
+
+        _seen = PositionOf(page[^1]);
+        return (entries, page.Length == limit);
+    }
+
+    /// <summary>Schedules a retry pass because an entry was not collected.</summary>
+    public void ScheduleRetry()
+    {
+        if (!_hasSkipped && !_isInRound)
+        {
+            (_since, _pause) = (time.GetTimestamp(), RoundInterval);
+        }
+
+        _hasSkipped = true;
+    }
+
+    private static (long Sequence, int Ordinal) PositionOf(GarbageEntry entry) => (entry.Sequence, entry.Ordinal);
+
+    private static bool IsHeldForLong(GarbageEntry entry, HeldContents held)
+        => entry.Segment is { } segment && held.Holds(segment.BlobId, entry.Sequence);
+
+    private List<GarbageEntry> TakeReleased(HeldContents held, int limit)
+    {
+        var free = new List<GarbageEntry>();
+        for (var i = _held.Count - 1; i >= 0 && free.Count < limit; i--)
+        {
+            if (held.Names(_held[i]))
+            {
+                continue;
+            }
+
+            var entry = _held[i];
+            _held[i] = _held[^1];
+            _held.RemoveAt(_held.Count - 1);
+            Classify(entry, held, free);
+        }
+
+        return free;
+    }
+
+    private void Classify(GarbageEntry entry, HeldContents held, List<GarbageEntry> free)
+    {
+        if (held.Names(entry))
+        {
+            _held.Add(entry);
+        }
+        else if (IsHeldForLong(entry, held))
+        {
+            ScheduleRetry();
+        }
+        else
+        {
+            free.Add(entry);
+        }
+    }
+
+    private bool IsRoundDue()
+    {
+        if (!_isInRound && _hasSkipped && time.GetElapsedTime(_since) >= _pause)
+        {
+            (_isInRound, _hasSkipped, _round, _since) = (true, false, null, time.GetTimestamp());
+        }
+
+        return _isInRound;
+    }
+
+    /// <summary>Continues the retry pass. New readers cannot reach these entries, so only <paramref name="held"/> can protect them.</summary>
+    private async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> ContinueRetryPassAsync(HeldContents held, int limit, CancellationToken cancellationToken)
+    {
+        var free = new List<GarbageEntry>();
+        var page = await metadata.ReadGarbageAsync(_round, _seen?.Sequence ?? 0, RowsPerRetryPage, cancellationToken);
+        foreach (var entry in page)
+        {
+            if (free.Count == limit)
+            {
+                return (free, HasMore: true);
+            }
+
+            _round = PositionOf(entry);
+            if (held.Names(entry) || IsHeldForLong(entry, held))
+            {
+                _hasSkipped = true;
+            }
+            else
+            {
+                free.Add(entry);
+            }
+        }
+
+        if (page.Length == RowsPerRetryPage)
+        {
+            return (free, HasMore: true);
+        }
+
+        // The delay grows with the duration of the pass, which limits the cost of garbage that stays pinned for days.
+        var rest = Math.Clamp(10 * time.GetElapsedTime(_since).Ticks, RoundInterval.Ticks, LongestRoundInterval.Ticks);
+        (_isInRound, _since, _pause) = (false, time.GetTimestamp(), TimeSpan.FromTicks(rest));
+        return (free, HasMore: false);
+    }
+}

@@ -1,0 +1,62 @@
+namespace BleepStore.Api.Maintenance.Background;
+
+/// <summary>
+/// Returns memory to the operating system after a burst of load. The GC and buffer pools would otherwise keep it indefinitely. A full collection is
+/// expensive, so it runs only when the server is idle. Trimming the native heap is cheap and also happens under load.
+/// </summary>
+/// <param name="allocatedBytes">Returns the total bytes that the process has allocated.</param>
+/// <param name="release">Releases unused memory.</param>
+internal sealed class IdleMemoryTrimmer(Func<long> allocatedBytes, Action release, TimeProvider time) : BackgroundService
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    /// <summary>The server is idle if it allocates less than this in one interval.</summary>
+    public const long IdleBytes = 2L << 20;
+
+    /// <summary>The minimum allocation since the last release that justifies a full collection.</summary>
+    public const long LoadBytes = 64L << 20;
+
+    private long _seen;
+    private long _released;
+
+    public IdleMemoryTrimmer(TimeProvider time)
+        : this(static () => GC.GetTotalAllocatedBytes(), Release, time)
+    {
+    }
+
+    /// <summary>Samples allocations, and releases memory if a burst has ended.</summary>
+    public void Sample()
+    {
+        var allocated = allocatedBytes();
+        var isIdle = allocated - _seen < IdleBytes;
+        _seen = allocated;
+        if (isIdle && allocated - _released >= LoadBytes)
+        {
+            release();
+            _released = _seen = allocatedBytes();
+        }
+        else if (!isIdle)
+        {
+            NativeHeap.ReleaseFreePages();
+        }
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        _seen = _released = allocatedBytes();
+        while (!stoppingToken.IsCancellationRequested)
+        {
+            await Task.Delay(Interval, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!stoppingToken.IsCancellationRequested)
+            {
+                Sample();
+            }
+        }
+    }
+
+    private static void Release()
+    {
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        NativeHeap.ReleaseFreePages();
+    }
+}

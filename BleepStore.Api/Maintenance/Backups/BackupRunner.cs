@@ -1,0 +1,186 @@
+using System.Security.Cryptography;
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Shared;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>Options for one backup run.</summary>
+/// <param name="Keep">The number of complete snapshots to keep, including the new one, or null to keep all.</param>
+/// <param name="WithRootKey">True to include the root key in the snapshot.</param>
+/// <param name="BytesPerSecond">The read rate limit for object data, or 0 for none.</param>
+/// <param name="IsScheduled">True if the schedule started the run, rather than an operator.</param>
+internal sealed record BackupSettings(int? Keep = null, bool WithRootKey = false, long BytesPerSecond = 0, bool IsScheduled = false);
+
+/// <summary>
+/// Backs up a live store: first a point-in-time view of the metadata, then the blobs that the target lacks, then the manifest. An interrupted run
+/// leaves earlier snapshots intact, and the next run reuses the packs it wrote.
+/// </summary>
+internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage storage, ReaderRegistry readers, RootKey? rootKey, TimeProvider time)
+{
+    /// <summary>Where the store keeps its metadata and object data. See <see cref="SnapshotSource"/>.</summary>
+    public string Location { get; init; } = "";
+
+    /// <summary>Detects stale or cloned metadata, which has probably inherited the original store's backup settings.</summary>
+    public StorageOwnership? Ownership { get; init; }
+
+    /// <summary>Finds this store's latest snapshot in a target.</summary>
+    public async Task<SnapshotManifest?> FindLatestAsync(IBackupTarget target, CancellationToken cancellationToken)
+        => await Timelines.FindParentAsync(new BackupRepository(target), metadata, await GetLocationAsync(cancellationToken), cancellationToken);
+
+    /// <summary>Writes a snapshot and applies the retention setting.</summary>
+    /// <exception cref="BackupTargetException">The target cannot be used.</exception>
+    public async Task<SnapshotManifest> RunAsync(IBackupTarget target, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
+    {
+        if ((settings.IsScheduled || settings.Keep is not null) && Ownership?.Mismatch is { } mismatch)
+        {
+            throw new BackupTargetException($"Scheduled backups and --keep are disabled until storage ownership is confirmed. {mismatch}");
+        }
+
+        progress.Begin("checking the target");
+        var repository = new BackupRepository(target);
+        await RejectOwnBucketAsync(target, cancellationToken);
+        await using var targetLock = new BackupLock(repository, time);
+        await targetLock.AcquireAsync(cancellationToken);
+        await repository.ClaimAsync(metadata.StoreId, cancellationToken);
+        await target.RemoveUnfinishedAsync(
+            file => BackupLayout.IsBackupFile(file) && !file.StartsWith(BackupLayout.Locks, StringComparison.Ordinal), cancellationToken);
+        var latest = (await repository.ListSnapshotsAsync(cancellationToken)).LastOrDefault();
+        if (latest is not null && await repository.FindManifestAsync(latest, cancellationToken) is null)
+        {
+            progress.Report(SnapshotCheck.CorruptFile(BackupLayout.ManifestOf(latest), latest));
+        }
+
+        using var catalog = new PackCatalog(repository);
+        await catalog.LoadAsync(cancellationToken);
+        var previous = await FindLatestAsync(target, cancellationToken);
+        var parent = new ParentSnapshot(catalog, previous);
+        await parent.LoadAsync(cancellationToken);
+
+        // The name must also sort after interrupted runs, or this run could overwrite packs that it reuses.
+        var run = BackupLayout.NewRun(time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
+        var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
+        var source = new SnapshotSource(timeline, Environment.MachineName, await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
+        var manifest = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken) with { Source = source };
+
+        progress.Begin("finishing");
+        await targetLock.EnsureHeldAsync(cancellationToken);
+        await RequireFilesAsync(catalog, manifest, cancellationToken);
+        await repository.WriteManifestAsync(manifest, cancellationToken);
+        await parent.ReportAsync(progress, cancellationToken);
+        if (settings.Keep is { } keep)
+        {
+            progress.Begin("pruning");
+            await PruneAsync(catalog, targetLock, new RetentionPolicy(keep, manifest.Timeline), progress, cancellationToken);
+        }
+
+        return manifest;
+    }
+
+    // The configuration alone does not distinguish an external database from a copy of it.
+    private async Task<string> GetLocationAsync(CancellationToken cancellationToken)
+        => metadata is SharedMetadataStore shared && await shared.ReadIdentityAsync(cancellationToken) is { } database ? $"{Location}, {database}" : Location;
+
+    private static async Task PruneAsync(PackCatalog catalog, BackupLock targetLock, RetentionPolicy policy, CheckRun progress, CancellationToken cancellationToken)
+    {
+        var unverified = catalog.Packs.Where(pack => pack.IsIntact is null).ToList();
+        await new BackupPruning(catalog, targetLock).RunAsync(policy, cancellationToken);
+        foreach (var pack in unverified.Where(pack => pack.IsIntact == false))
+        {
+            progress.Report(new Finding(FindingKind.BlobDamaged, ObjectLocation.Unknown, $"{pack.File.Name} failed its checksum; run bleepstore backup verify --repair"));
+        }
+    }
+
+    // A run can take hours, and the lock does not stop cleanup scripts or lifecycle rules.
+    private static async Task RequireFilesAsync(PackCatalog catalog, SnapshotManifest manifest, CancellationToken cancellationToken)
+    {
+        var repository = catalog.Repository;
+        var missing = catalog.Packs.Select(pack => pack.File.Name).Concat(manifest.Metadata.Select(chunk => chunk.File)).ToHashSet();
+        await foreach (var file in repository.ListAsync(BackupLayout.Packs, cancellationToken).Concat(repository.ListAsync(BackupLayout.Metadata, cancellationToken)))
+        {
+            missing.Remove(file.Name);
+        }
+
+        if (missing.Count > 0)
+        {
+            throw new BackupTargetException($"{missing.First()} was removed from {repository.Target.Name} during the backup. Run the backup again.");
+        }
+    }
+
+    private async Task<SnapshotManifest> CopyAsync(
+        PackCatalog catalog, ParentSnapshot parent, string run, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
+    {
+        progress.Begin("metadata");
+        var damagedBefore = progress.Tally().Damaged;
+        using var reader = readers.Enter(metadata.PublishedSequence);
+        reader.KeepOnly(new HeldContent { Others = static _ => true });
+        var writer = new SnapshotWriter(catalog, run, parent, rootKey);
+        var manifest = await TakeAsync(writer, run, settings, progress, cancellationToken);
+
+        // From here on, garbage collection waits only for blobs that have not been copied yet.
+        reader.KeepOnly(new HeldContent { Others = id => writer.Missing.Contains(new BlobId(id)) });
+        progress.Begin("objects", writer.MissingBytes);
+        using var copier = new BlobCopier(catalog, run, storage, writer, new Throttle(settings.BytesPerSecond, time));
+        await copier.CopyAsync(progress, cancellationToken);
+        return manifest with { Damaged = progress.Tally().Damaged - damagedBefore };
+    }
+
+    private async Task<SnapshotManifest> TakeAsync(
+        SnapshotWriter writer, string run, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
+    {
+        await using var snapshot = await OpenSnapshotAsync(cancellationToken);
+        var takenAt = time.GetUtcNow();
+        await writer.WriteAsync(snapshot, progress, cancellationToken);
+        var counters = await snapshot.CountAllAsync(cancellationToken);
+        return new SnapshotManifest
+        {
+            Name = run,
+            TakenAt = takenAt,
+            StoreId = metadata.StoreId,
+            Release = BuildInformation.Version,
+            HighestBoot = await Timelines.HighestBootAsync(snapshot, cancellationToken),
+            RootKeyId = rootKey?.Id,
+            RootKey = settings.WithRootKey ? rootKey?.ToHex() ?? throw new BackupTargetException("Cannot include the root key because it was not found.") : null,
+            Buckets = counters.Buckets,
+            Objects = counters.Objects,
+            Bytes = counters.Bytes,
+            Metadata = writer.Chunks,
+        };
+    }
+
+    private async ValueTask<IMetadataStore> OpenSnapshotAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await metadata.OpenSnapshotAsync(cancellationToken);
+        }
+        catch (NotSupportedException e)
+        {
+            throw new BackupTargetException(e.Message, e);
+        }
+    }
+
+    /// <summary>Writes a probe and looks for it in this store, which detects a backup into itself under any host name.</summary>
+    private async Task RejectOwnBucketAsync(IBackupTarget target, CancellationToken cancellationToken)
+    {
+        var probe = $"probes/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";
+        if (target.ObjectOf(probe) is not var (bucket, key))
+        {
+            return;
+        }
+
+        await target.WriteAsync(probe, new byte[1], cancellationToken);
+        var isItself = await metadata.FindBucketAsync(bucket, cancellationToken) is { } record
+            && await metadata.FindObjectAsync(record.BucketId, key, cancellationToken) is not null;
+        await target.DeleteAsync(probe, cancellationToken);
+        if (isItself)
+        {
+            throw new BackupTargetException($"{target.Name} is a bucket of the store being backed up. Use a folder or another S3 server.");
+        }
+    }
+}

@@ -1,0 +1,100 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Maintenance.Migration;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage;
+using BleepStore.Storage.Gateways;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>
+/// Restores a snapshot into an empty store of any engine and backend: first the rows, then the blobs under their original IDs. Objects whose data
+/// is missing or corrupt in the backup are reported as findings.
+/// </summary>
+internal sealed class StoreRestore(BackupRepository repository, IMetadataStore metadata, IObjectStorage storage, TimeProvider time)
+{
+    private const int RowsPerCommand = 400;
+
+    private readonly ConcurrentQueue<BlobPlace> _written = [];
+    private readonly Dictionary<long, string> _buckets = [];
+
+    /// <summary>Restores the snapshot. Everything is durable on return.</summary>
+    public async Task RunAsync(SnapshotManifest manifest, CheckRun progress, CancellationToken cancellationToken)
+    {
+        progress.Begin("metadata");
+        using var pending = new BackupBlobSet();
+        await RestoreRowsAsync(manifest, pending, progress, cancellationToken);
+
+        progress.Begin("objects", manifest.Bytes);
+        using var catalog = new PackCatalog(repository);
+        await catalog.LoadAsync(cancellationToken);
+        await PackScan.RunAsync(catalog, pending, RestoreBlobAsync, progress, cancellationToken);
+        await SaveLocationsAsync(minimum: 1, cancellationToken);
+
+        progress.Begin("checking for missing objects");
+        await SnapshotCheck.RunAsync(repository, manifest, blob => !pending.Contains(blob), progress.Report, cancellationToken);
+    }
+
+    private async Task RestoreRowsAsync(SnapshotManifest manifest, BackupBlobSet blobs, CheckRun progress, CancellationToken cancellationToken)
+    {
+        var rows = new RowRestorer(metadata, time);
+        await foreach (var row in repository.ReadRowsAsync(manifest.Metadata, cancellationToken))
+        {
+            if (row.Record is BucketRecord bucket)
+            {
+                _buckets[bucket.BucketId] = bucket.Name;
+            }
+            else if (row.Record is ObjectRecord or PartRecord)
+            {
+                progress.CountRecord();
+            }
+
+            foreach (var blob in BackupBlob.AllOf(row, manifest.Format))
+            {
+                blobs.Add(blob);
+            }
+
+            await rows.AddAsync(row, cancellationToken);
+        }
+
+        await rows.FlushAsync(cancellationToken);
+    }
+
+    private async Task RestoreBlobAsync(BackupBlob blob, Stream content, CancellationToken cancellationToken)
+    {
+        var owner = await metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken) ?? throw new InvalidDataException($"Blob {blob.Id} has no owner row.");
+        var address = new BlobAddress(_buckets.GetValueOrDefault(owner.BucketId, ""), owner.Key ?? "", new BlobId(owner.BlobId), owner.UploadId is not null);
+        if (storage is GatewayObjectStorage { Naming: ObjectNaming.Key })
+        {
+            address = address with { IsPart = !await IsWholeObjectAsync(owner, cancellationToken) };
+        }
+
+        var written = await storage.WriteAsync(address, content, blob.Length, cancellationToken);
+        _written.Enqueue(new BlobPlace(owner.BlobId, written.Backend, written.Locator, written.StoredLength));
+        await SaveLocationsAsync(RowsPerCommand, cancellationToken);
+    }
+
+    private async Task SaveLocationsAsync(int minimum, CancellationToken cancellationToken)
+    {
+        while (_written.Count >= minimum)
+        {
+            var batch = ImmutableArray.CreateBuilder<BlobPlace>();
+            while (batch.Count < RowsPerCommand && _written.TryDequeue(out var place))
+            {
+                batch.Add(place);
+            }
+
+            await metadata.ExecuteAsync(new MoveBlobs { Time = time.GetUtcNow(), Places = batch.ToImmutable() }, cancellationToken);
+        }
+    }
+
+    /// <summary>True if the blob is an entire, unencrypted, current object. Only such a blob may be named after its key.</summary>
+    private async ValueTask<bool> IsWholeObjectAsync(BlobOwner owner, CancellationToken cancellationToken)
+        => owner.Key is { } key
+            && await metadata.FindObjectAsync(owner.BucketId, key, cancellationToken) is { } current
+            && current.Order == owner.Order
+            && current.Segments is [{ KeySalt.IsEmpty: true }];
+}

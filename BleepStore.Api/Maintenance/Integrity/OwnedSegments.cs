@@ -1,0 +1,36 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Maintenance.Integrity;
+
+/// <summary>A segment and the object or part that references it.</summary>
+internal sealed record OwnedSegment(Segment Segment, ObjectRecord? Object, PartRecord? Part)
+{
+    /// <summary>The encryption settings, or null if unencrypted.</summary>
+    public EncryptionRecord? Encryption => Object is not null ? Object.Encryption : Part?.Encryption;
+
+    /// <summary>The expected digests, or null if the segment is not the entire object or part.</summary>
+    public ContentDigests? Digests => Object is { } record ? ContentDigests.Of(record) : Part is { } part ? ContentDigests.Of(part) : null;
+}
+
+/// <summary>Resolves owner rows to segments.</summary>
+internal sealed class OwnedSegments(IMetadataStore metadata)
+{
+    /// <summary>Returns null if the owning record is missing or no longer references the blob.</summary>
+    public async ValueTask<OwnedSegment?> FindAsync(BlobOwner owner, CancellationToken cancellationToken)
+    {
+        if (owner.Key is { } key)
+        {
+            return await metadata.FindVersionAsync(owner.BucketId, key, owner.Order, cancellationToken) is { } record
+                && record.Segments.FirstOrDefault(segment => segment.BlobId == owner.BlobId) is { } piece
+                    ? new OwnedSegment(piece, record, Part: null)
+                    : null;
+        }
+
+        var parts = await metadata.ListPartsAsync(owner.UploadId ?? "", owner.PartNumber - 1, limit: 1, cancellationToken);
+        return parts is [var part] && part.PartNumber == owner.PartNumber
+            && part.Segments.FirstOrDefault(segment => segment.BlobId == owner.BlobId) is { } found
+                ? new OwnedSegment(found, Object: null, part)
+                : null;
+    }
+}

@@ -1,0 +1,70 @@
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Maintenance.Integrity;
+
+/// <summary>
+/// Maps bucket and upload IDs to names for reports. The store has no such index, so the first upload lookup scans all versions. That happens only
+/// when a part has a finding.
+/// </summary>
+internal sealed class OwnerIndex(StoreScanner scanner)
+{
+    private readonly Dictionary<long, string> _buckets = [];
+    private readonly HashSet<long> _missingBuckets = [];
+    private Dictionary<string, ObjectLocation>? _uploads;
+
+    /// <summary>Returns the object or part that owns a blob.</summary>
+    public async ValueTask<ObjectLocation> LocateAsync(BlobOwner owner, OwnedSegment? segment, CancellationToken cancellationToken)
+    {
+        if (owner.Key is { } key)
+        {
+            return new ObjectLocation(await FindBucketAsync(owner.BucketId, cancellationToken), key, segment?.Object?.VersionId);
+        }
+
+        var uploadId = owner.UploadId ?? "";
+        _uploads ??= await IndexUploadsAsync(cancellationToken);
+        var location = _uploads.GetValueOrDefault(uploadId, ObjectLocation.Unknown);
+        return location with { UploadId = uploadId, PartNumber = owner.PartNumber };
+    }
+
+    /// <summary>The name of a bucket; null when it does not exist.</summary>
+    public async ValueTask<string?> FindBucketAsync(long bucketId, CancellationToken cancellationToken)
+    {
+        // Bucket IDs are never reused, so misses can be cached.
+        if (!_buckets.TryGetValue(bucketId, out var name) && !_missingBuckets.Contains(bucketId))
+        {
+            await foreach (var bucket in scanner.BucketsAsync(cancellationToken))
+            {
+                _buckets[bucket.BucketId] = bucket.Name;
+            }
+
+            if (!_buckets.TryGetValue(bucketId, out name))
+            {
+                _missingBuckets.Add(bucketId);
+            }
+        }
+
+        return name;
+    }
+
+    private async ValueTask<Dictionary<string, ObjectLocation>> IndexUploadsAsync(CancellationToken cancellationToken)
+    {
+        var uploads = new Dictionary<string, ObjectLocation>(StringComparer.Ordinal);
+        await foreach (var bucket in scanner.BucketsAsync(cancellationToken))
+        {
+            await foreach (var upload in scanner.UploadsAsync(bucket.BucketId, cancellationToken))
+            {
+                uploads[upload.UploadId] = new ObjectLocation(bucket.Name, upload.Key);
+            }
+
+            await foreach (var page in scanner.VersionsAsync(bucket.BucketId, cancellationToken))
+            {
+                foreach (var record in page.Select(row => row.Version).Where(record => record.UploadId is not null))
+                {
+                    uploads[record.UploadId!] = new ObjectLocation(bucket.Name, record.Key, record.VersionId);
+                }
+            }
+        }
+
+        return uploads;
+    }
+}

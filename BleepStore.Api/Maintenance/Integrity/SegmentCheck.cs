@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Integrity;
+
+/// <summary>Verifies the total length, owner rows and data of a record's segments.</summary>
+internal sealed class SegmentCheck(FsckScope scope)
+{
+    /// <summary>Checks a part and its segments.</summary>
+    /// <param name="size">The expected part size.</param>
+    public async ValueTask CheckPartAsync(CheckSubject subject, PartRecord part, long size, CancellationToken cancellationToken)
+    {
+        scope.Run.CountRecord();
+        await CheckLengthAsync(subject, part.Segments, size);
+        foreach (var segment in part.Segments)
+        {
+            var owner = new BlobOwner(segment.BlobId, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber);
+            await CheckAsync(subject, segment, part.Encryption, owner, cancellationToken);
+        }
+    }
+
+    public async ValueTask CheckLengthAsync(CheckSubject subject, ImmutableArray<Segment> segments, long size)
+    {
+        var sum = segments.Sum(segment => segment.Length);
+        if (sum != size)
+        {
+            await subject.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"segments total {sum} bytes, expected {size}");
+        }
+    }
+
+    /// <summary>Checks a segment's data and, unless it is inline, its owner row.</summary>
+    public async ValueTask CheckAsync(
+        CheckSubject subject, Segment segment, EncryptionRecord? encryption, BlobOwner expected, CancellationToken cancellationToken)
+    {
+        scope.Run.CountBlob();
+        if (segment.Kind == SegmentKind.Blob)
+        {
+            await CheckOwnerAsync(subject, segment, expected, cancellationToken);
+        }
+
+        var fault = scope.Settings.IsDeep
+            ? await scope.Probe.ProbeWholeAsync(segment, encryption, digests: null, scope.Run, cancellationToken)
+            : await scope.Probe.ProbeEndsAsync(segment, encryption, scope.Run, cancellationToken);
+        if (fault is { } found)
+        {
+            await subject.ReportAsync(scope.Run, found.Kind, found.Detail, new BlobId(segment.BlobId));
+        }
+    }
+
+    private async ValueTask CheckOwnerAsync(CheckSubject subject, Segment segment, BlobOwner expected, CancellationToken cancellationToken)
+    {
+        var owner = await scope.Metadata.FindBlobOwnerAsync(segment.BlobId, cancellationToken);
+        if (owner is null)
+        {
+            await CheckMissingOwnerAsync(subject, expected, cancellationToken);
+        }
+        else if (expected with { Backend = owner.Backend } != owner)
+        {
+            scope.Disputed.Add(segment.BlobId);
+            var other = await scope.Owners.LocateAsync(owner, segment: null, cancellationToken);
+            await subject.ReportAsync(scope.Run, FindingKind.OwnerWrong, $"the owner row points to {other}", new BlobId(segment.BlobId));
+        }
+    }
+
+    private async ValueTask CheckMissingOwnerAsync(CheckSubject subject, BlobOwner expected, CancellationToken cancellationToken)
+    {
+        const string detail = "the blob has no owner row and could be swept as an orphan";
+        var blob = new BlobId(expected.BlobId);
+        if (scope.Settings.MayRepair
+            && await scope.Metadata.ExecuteAsync(new RestoreBlobOwner { Time = scope.Time.GetUtcNow(), Owner = expected }, cancellationToken))
+        {
+            scope.Run.Report(new Finding(FindingKind.OwnerMissing, subject.Location, detail, blob, IsRepaired: true));
+            return;
+        }
+
+        scope.Disputed.Add(expected.BlobId);
+        await subject.ReportAsync(scope.Run, FindingKind.OwnerMissing, detail, blob);
+    }
+}

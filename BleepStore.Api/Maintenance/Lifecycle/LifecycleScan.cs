@@ -1,0 +1,292 @@
+using System.Security.Cryptography;
+using BleepStore.Api.Rules.Configurations;
+using BleepStore.Api.Rules.Expiration;
+using BleepStore.Api.Rules.Notifications;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Maintenance.Lifecycle;
+
+/// <summary>A paged scan that applies one bucket's lifecycle rules. Each command revalidates its action when it commits.</summary>
+internal sealed class LifecycleScan
+{
+    private const int PageRows = 250;
+
+    // Small enough to share a group commit with client requests.
+    private const int RowsPerCommand = 48;
+
+    private readonly IMetadataStore _metadata;
+    private readonly BucketRecord _bucket;
+    private readonly LifecycleConfiguration _rules;
+    private readonly LifecycleCalendar _calendar;
+    private readonly TimeProvider _time;
+    private readonly LifecycleCounts _counts;
+    private readonly EventIntents? _events;
+    private readonly string _rulesText;
+    private readonly string _rulesDigest;
+    private readonly Queue<string> _objectPrefixes;
+    private readonly Queue<string> _uploadPrefixes;
+
+    // Pending actions from the current page. If a command fails, the next step retries it.
+    private readonly Queue<Expiration> _due = [];
+    private readonly Queue<UploadRecord> _dueUploads = [];
+    private (string? Key, string? Id) _after;
+    private string _key = "";
+    private string _doneKey = "";
+    private ObjectRecord? _loneMarker;
+    private DateTimeOffset _newerTime;
+    private int _noncurrentSeen;
+
+    public LifecycleScan(
+        IMetadataStore metadata, BucketRecord bucket, LifecycleConfiguration rules, LifecycleCalendar calendar, TimeProvider time, LifecycleCounts counts, EventIntents? events)
+    {
+        (_metadata, _bucket, _rules, _calendar, _time, _counts, _events) = (metadata, bucket, rules, calendar, time, counts, events);
+        _rulesText = bucket.Configurations[ExpireObjects.Configuration];
+        _rulesDigest = LifecyclePlace.DigestOf(_rulesText);
+        var enabled = rules.Rules.Where(rule => rule.IsEnabled).ToList();
+        _objectPrefixes = Prefixes(enabled.Where(rule => rule.NoncurrentDays is not null || rule.ExpirationDays is not null
+            || rule.ExpirationDate is not null || rule.ExpiredObjectDeleteMarker == true));
+        _uploadPrefixes = Prefixes(enabled.Where(rule => rule.AbortUploadDays is not null));
+        Checkpoint = CreateCheckpoint();
+    }
+
+    public string Bucket => _bucket.Name;
+
+    /// <summary>The number of versions and uploads acted on.</summary>
+    public int ActionCount { get; private set; }
+
+    /// <summary>The checkpoint up to which all due actions have been applied.</summary>
+    public LifecyclePlace Checkpoint { get; private set; }
+
+    /// <summary>Resumes from a checkpoint saved under the same rules. Call before the first step.</summary>
+    public void ResumeFrom(LifecyclePlace checkpoint)
+    {
+        if (checkpoint.IsAmongUploads)
+        {
+            _objectPrefixes.Clear();
+        }
+
+        var prefixes = checkpoint.IsAmongUploads ? _uploadPrefixes : _objectPrefixes;
+        if (checkpoint.Key.Length == 0 || !prefixes.Any(prefix => checkpoint.Key.StartsWith(prefix, StringComparison.Ordinal)))
+        {
+            return;
+        }
+
+        // The prefixes do not overlap, so exactly one matches the key.
+        while (!checkpoint.Key.StartsWith(prefixes.Peek(), StringComparison.Ordinal))
+        {
+            prefixes.Dequeue();
+        }
+
+        (_after, _key, _doneKey, Checkpoint) = ((checkpoint.Key, null), checkpoint.Key, checkpoint.Key, checkpoint);
+    }
+
+    /// <summary>Processes one page. Returns false when the scan is complete.</summary>
+    public async ValueTask<bool> StepAsync(CancellationToken cancellationToken)
+    {
+        await ApplyDueActionsAsync(cancellationToken);
+        if (_objectPrefixes.TryPeek(out var prefix))
+        {
+            if (_bucket.Versioning == VersioningState.Unversioned)
+            {
+                await ReadObjectsAsync(prefix, cancellationToken);
+            }
+            else
+            {
+                await ReadVersionsAsync(prefix, cancellationToken);
+            }
+        }
+        else if (_uploadPrefixes.TryPeek(out prefix))
+        {
+            await ReadUploadsAsync(prefix, cancellationToken);
+        }
+
+        await ApplyDueActionsAsync(cancellationToken);
+        return _objectPrefixes.Count + _uploadPrefixes.Count > 0;
+    }
+
+    // Drop nested prefixes so that each key is scanned once.
+    private static Queue<string> Prefixes(IEnumerable<LifecycleRule> rules)
+    {
+        var all = rules.Select(rule => rule.Filter.Prefix ?? "").Distinct(StringComparer.Ordinal).ToList();
+        return new Queue<string>(all.Where(prefix => !all.Exists(other => other.Length < prefix.Length && prefix.StartsWith(other, StringComparison.Ordinal))));
+    }
+
+    private async ValueTask ReadObjectsAsync(string prefix, CancellationToken cancellationToken)
+    {
+        var page = await _metadata.ListObjectsAsync(_bucket.BucketId, new ListQuery(prefix, "", _after.Key, PageRows), cancellationToken);
+        var now = _time.GetUtcNow();
+        foreach (var record in page.Objects)
+        {
+            BeginKey(record.Key);
+            if (IsExpired(record, now))
+            {
+                _due.Enqueue(new Expiration(ExpirationKind.Current, record));
+            }
+        }
+
+        Advance(_objectPrefixes, page.NextAfter, null);
+    }
+
+    private async ValueTask ReadVersionsAsync(string prefix, CancellationToken cancellationToken)
+    {
+        var page = await _metadata.ListVersionsAsync(
+            _bucket.BucketId, new VersionListQuery(prefix, "", _after.Key, _after.Id, PageRows), cancellationToken);
+        var now = _time.GetUtcNow();
+        foreach (var (version, isLatest) in page.Versions)
+        {
+            BeginKey(version.Key);
+            if (isLatest)
+            {
+                EndKey(now);
+                (_loneMarker, _noncurrentSeen) = (version.IsDeleteMarker ? version : null, 0);
+                if (!version.IsDeleteMarker && IsExpired(version, now))
+                {
+                    _due.Enqueue(new Expiration(ExpirationKind.Current, version));
+                }
+            }
+            else
+            {
+                _loneMarker = null;
+                if (LifecycleEvaluator.FindRetainedVersionCount(_rules, version, _newerTime, now, _calendar) is { } kept && _noncurrentSeen >= kept)
+                {
+                    _due.Enqueue(new Expiration(ExpirationKind.Noncurrent, version, kept));
+                }
+
+                _noncurrentSeen++;
+            }
+
+            _newerTime = version.LastModified;
+        }
+
+        if (!page.IsTruncated)
+        {
+            EndKey(now);
+        }
+
+        Advance(_objectPrefixes, page.IsTruncated ? page.NextKeyMarker : null, page.NextVersionIdMarker);
+    }
+
+    /// <summary>Expires a delete marker with no older versions, which is known only once the scan reaches the next key.</summary>
+    private void EndKey(DateTimeOffset now)
+    {
+        if (_loneMarker is not null && LifecycleEvaluator.IsMarkerDue(_rules, _loneMarker, now, _calendar))
+        {
+            _due.Enqueue(new Expiration(ExpirationKind.Marker, _loneMarker));
+        }
+
+        _loneMarker = null;
+    }
+
+    private async ValueTask ReadUploadsAsync(string prefix, CancellationToken cancellationToken)
+    {
+        var page = await _metadata.ListUploadsAsync(_bucket.BucketId, new UploadListQuery(prefix, "", _after.Key, _after.Id, PageRows), cancellationToken);
+        var now = _time.GetUtcNow();
+        foreach (var upload in page.Uploads)
+        {
+            BeginKey(upload.Key);
+            if (LifecycleEvaluator.FindAbort(_rules, upload.Key, upload.InitiatedAt, _calendar) is var (at, _) && now >= at)
+            {
+                _dueUploads.Enqueue(upload);
+            }
+        }
+
+        Advance(_uploadPrefixes, page.IsTruncated ? page.NextKeyMarker : null, page.NextUploadIdMarker);
+    }
+
+    private bool IsExpired(ObjectRecord record, DateTimeOffset now)
+        => LifecycleEvaluator.FindExpiration(_rules, record, _calendar) is var (at, _) && now >= at;
+
+    // A key's versions can span pages, so a key is complete only when the next one begins.
+    private void BeginKey(string key)
+    {
+        if (key != _key)
+        {
+            (_doneKey, _key) = (_key, key);
+        }
+    }
+
+    private void Advance(Queue<string> prefixes, string? key, string? id)
+    {
+        _after = (key, id);
+        if (key is null)
+        {
+            _after = (null, null);
+            prefixes.Dequeue();
+            if (ReferenceEquals(prefixes, _objectPrefixes) && prefixes.Count == 0)
+            {
+                (_key, _doneKey) = ("", "");
+            }
+        }
+    }
+
+    private async ValueTask ApplyDueActionsAsync(CancellationToken cancellationToken)
+    {
+        while (_due.Count > 0)
+        {
+            var batch = _due.Take(RowsPerCommand).ToList();
+            await ExpireAsync(batch, cancellationToken);
+            batch.ForEach(_ => _due.Dequeue());
+        }
+
+        while (_dueUploads.TryPeek(out var upload))
+        {
+            var intent = _events?.ForServer(EventTypes.MultipartAborted, notification: "", _bucket);
+            var abort = new AbortUpload
+            {
+                Event = intent,
+                Time = _time.GetUtcNow(),
+                Bucket = _bucket.Name,
+                BucketId = _bucket.BucketId,
+                Key = upload.Key,
+                UploadId = upload.UploadId,
+            };
+            Count(await _metadata.ExecuteAsync(abort, cancellationToken), LifecycleAction.AbortUpload);
+            _events?.OnCommitted(intent);
+            _dueUploads.Dequeue();
+        }
+
+        Checkpoint = CreateCheckpoint();
+    }
+
+    private async ValueTask ExpireAsync(List<Expiration> batch, CancellationToken cancellationToken)
+    {
+        var intent = _events?.ForServer(EventTypes.ObjectDeleted, "s3:LifecycleExpiration", _bucket);
+        var outcomes = await _metadata.ExecuteAsync(
+            new ExpireObjects
+            {
+                Event = intent,
+                Time = _time.GetUtcNow(),
+                Bucket = _bucket.Name,
+                BucketId = _bucket.BucketId,
+                Rules = _rulesText,
+                Expirations = [.. batch],
+                VersionSalt = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))),
+                AddsMarkers = _bucket.Versioning != VersioningState.Unversioned,
+            },
+            cancellationToken);
+        _events?.OnCommitted(intent);
+        foreach (var (expiration, outcome) in batch.Zip(outcomes))
+        {
+            Count(outcome, expiration.Kind switch
+            {
+                ExpirationKind.Current => LifecycleAction.Expire,
+                ExpirationKind.Noncurrent => LifecycleAction.RemoveVersion,
+                _ => LifecycleAction.RemoveMarker,
+            });
+        }
+    }
+
+    private LifecyclePlace CreateCheckpoint() => new(_bucket.Name, _bucket.BucketId, _rulesDigest, IsAmongUploads: _objectPrefixes.Count == 0, _doneKey);
+
+    private void Count(WriteOutcome outcome, LifecycleAction action)
+    {
+        if (outcome.IsDone)
+        {
+            ActionCount++;
+            _counts.Add(action);
+        }
+    }
+}

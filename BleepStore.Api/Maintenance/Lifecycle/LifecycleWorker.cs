@@ -1,0 +1,163 @@
+using BleepStore.Api.Rules.Configurations;
+using BleepStore.Api.Rules.Expiration;
+using BleepStore.Api.Rules.Notifications;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Lifecycle;
+
+/// <summary>
+/// Applies lifecycle rules in repeated passes over all buckets, one page at a time. A pass retains its position after an error and saves a checkpoint
+/// every second so that it can resume after a restart.
+/// </summary>
+internal sealed partial class LifecycleWorker(
+    IMetadataStore metadata, LifecycleSettings settings, LifecycleCounts counts, ICrashPoints crashPoints, TimeProvider time, ILogger<LifecycleWorker> logger,
+    EventIntents? events = null)
+{
+    private const int BucketsPerPage = 1000;
+
+    // A pass shorter than this writes no checkpoint.
+    private static readonly TimeSpan CheckpointInterval = TimeSpan.FromSeconds(1);
+
+    private readonly LifecycleCalendar _calendar = new(settings.Day);
+    private readonly Queue<string> _buckets = [];
+    private string? _lastListed;
+    private LifecycleScan? _scan;
+    private long? _checkpointedAt;
+    private bool _isCheckpointLoaded;
+    private bool _hasCheckpoint;
+
+    /// <summary>How long to wait after a pass.</summary>
+    public TimeSpan Interval => settings.Interval;
+
+    /// <summary>Processes one batch. Returns false when the pass is complete.</summary>
+    public async ValueTask<bool> RunBatchAsync(CancellationToken cancellationToken)
+    {
+        if (!settings.IsEnabled)
+        {
+            return false;
+        }
+
+        if (!_isCheckpointLoaded)
+        {
+            await ResumeAsync(cancellationToken);
+        }
+
+        _checkpointedAt ??= time.GetTimestamp();
+        if (_scan is null && !await TakeNextBucketAsync(cancellationToken))
+        {
+            await EndAsync(cancellationToken);
+            return false;
+        }
+
+        await SaveCheckpointAsync(cancellationToken);
+        if (_scan is { } scan && !await scan.StepAsync(cancellationToken))
+        {
+            if (scan.ActionCount > 0)
+            {
+                Log.BucketProcessed(logger, scan.Bucket, scan.ActionCount);
+            }
+
+            _scan = null;
+        }
+
+        return true;
+    }
+
+    /// <summary>Resumes an unfinished pass from its checkpoint.</summary>
+    private async ValueTask ResumeAsync(CancellationToken cancellationToken)
+    {
+        if (await metadata.FindLifecyclePlaceAsync(cancellationToken) is { } checkpoint)
+        {
+            _scan = await CreateScanAsync(checkpoint.Bucket, checkpoint, cancellationToken);
+            (_lastListed, _hasCheckpoint) = (checkpoint.Bucket, true);
+            Log.Resuming(logger, checkpoint.Bucket);
+        }
+
+        _isCheckpointLoaded = true;
+    }
+
+    /// <summary>Advances to the next bucket. Returns false after the last one and resets for the next pass.</summary>
+    private async ValueTask<bool> TakeNextBucketAsync(CancellationToken cancellationToken)
+    {
+        if (_buckets.Count == 0)
+        {
+            var page = await metadata.ListBucketsAsync(ownerId: null, prefix: "", _lastListed, BucketsPerPage, cancellationToken);
+            _lastListed = page.LastOrDefault()?.Name;
+            foreach (var listed in page.Where(bucket => bucket.Configurations.ContainsKey(LifecycleConfiguration.Document.Name)))
+            {
+                _buckets.Enqueue(listed.Name);
+            }
+
+            return _lastListed is not null;
+        }
+
+        _scan = await CreateScanAsync(_buckets.Peek(), checkpoint: null, cancellationToken);
+        _buckets.Dequeue();
+        return true;
+    }
+
+    /// <summary>
+    /// Creates a scan with the bucket's current rules, resuming from the checkpoint if it is still valid. Returns null if the bucket or its rules no
+    /// longer exist.
+    /// </summary>
+    private async ValueTask<LifecycleScan?> CreateScanAsync(string name, LifecyclePlace? checkpoint, CancellationToken cancellationToken)
+    {
+        if (await metadata.FindBucketAsync(name, cancellationToken) is not { } bucket || LifecycleConfiguration.Document.Find(bucket) is not { } rules)
+        {
+            return null;
+        }
+
+        var scan = new LifecycleScan(metadata, bucket, rules, _calendar, time, counts, events);
+        if (checkpoint?.IsIn(bucket) == true)
+        {
+            scan.ResumeFrom(checkpoint);
+        }
+
+        return scan;
+    }
+
+    /// <summary>Saves a checkpoint when one is due. Restarts the scan if the bucket or its rules have changed.</summary>
+    private async ValueTask SaveCheckpointAsync(CancellationToken cancellationToken)
+    {
+        var now = time.GetTimestamp();
+        if (_scan is not { } scan || time.GetElapsedTime(_checkpointedAt ?? now, now) < CheckpointInterval)
+        {
+            return;
+        }
+
+        if (await metadata.ExecuteAsync(new SetLifecyclePlace { Time = time.GetUtcNow(), Place = scan.Checkpoint }, cancellationToken))
+        {
+            _hasCheckpoint = true;
+            crashPoints.Hit("lifecycle.placed");
+        }
+        else
+        {
+            _scan = await CreateScanAsync(scan.Bucket, checkpoint: null, cancellationToken);
+        }
+
+        _checkpointedAt = now;
+    }
+
+    private async ValueTask EndAsync(CancellationToken cancellationToken)
+    {
+        if (_hasCheckpoint)
+        {
+            await metadata.ExecuteAsync(new SetLifecyclePlace { Time = time.GetUtcNow(), Place = null }, cancellationToken);
+            crashPoints.Hit("lifecycle.ended");
+        }
+
+        (_checkpointedAt, _hasCheckpoint) = (null, false);
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(1241, LogLevel.Information, "Applied lifecycle rules to {Count} versions and uploads in {Bucket}")]
+        public static partial void BucketProcessed(ILogger logger, string bucket, int count);
+
+        [LoggerMessage(1242, LogLevel.Information, "Resuming the interrupted lifecycle pass at bucket {Bucket}")]
+        public static partial void Resuming(ILogger logger, string bucket);
+    }
+}

@@ -1,0 +1,167 @@
+using System.Text;
+using System.Text.Json;
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+
+namespace BleepStore.Api.Maintenance.Migration;
+
+/// <summary>Validates a metadata export and loads its rows into a workspace. Of another product's export, only the buckets are loaded.</summary>
+internal sealed class ExportFile
+{
+    private static readonly JsonSerializerOptions RecordOptions = CreateRecordOptions();
+
+    private bool _hasHeader;
+
+    private ExportFile()
+    {
+    }
+
+    /// <summary>The id of the exported store, or null if another product wrote the file.</summary>
+    public string? StoreId { get; private set; }
+
+    /// <summary>The key that wraps the exported secrets, or null if the export has no credentials.</summary>
+    public RootKey? RootKey { get; private set; }
+
+    /// <summary>The time of the export, or null if another product wrote the file.</summary>
+    public DateTimeOffset? ExportedAt { get; private set; }
+
+    /// <summary>The sections that the file has, including empty ones.</summary>
+    public IReadOnlySet<string> Sections { get; private set; } = new HashSet<string>();
+
+    /// <summary>Reads the whole file, which may be UTF-8 or, with a byte order mark, UTF-16.</summary>
+    /// <exception cref="InvalidDataException">The file is truncated, malformed, or from a newer release.</exception>
+    public static async Task<ExportFile> LoadAsync(string path, ImportWorkspace workspace, ImportReport report, CancellationToken cancellationToken)
+    {
+        await using var file = File.OpenRead(path);
+        var encoding = await SkipByteOrderMarkAsync(file, cancellationToken);
+        await using var transcoded = encoding is UnicodeEncoding ? Encoding.CreateTranscodingStream(file, encoding, Encoding.UTF8, leaveOpen: true) : null;
+        var reader = new ExportReader(transcoded ?? file);
+        var export = new ExportFile { Sections = reader.Sections };
+        var (previous, number) = ("", 0L);
+        while (await reader.NextAsync(cancellationToken) is var (section, entry))
+        {
+            (previous, number) = (section, section == previous ? number + 1 : 1);
+            try
+            {
+                export.Load(section, entry, workspace, report);
+            }
+            catch (Exception e) when (e is not (IOException or OutOfMemoryException))
+            {
+                // A missing or null field fails wherever the record is first used, so the exception type varies.
+                var reason = e is JsonException or InvalidDataException or MetadataFormatException or RootKeyException ? e.Message : "A field is missing or has an invalid value.";
+                throw new InvalidDataException($"Entry {number} of section {ImportReport.Quote(section)} is invalid. {reason}", e);
+            }
+        }
+
+        return export._hasHeader ? export : throw new InvalidDataException($"The file is not a metadata export: it has no {MetadataExport.Header} section.");
+    }
+
+    private static JsonSerializerOptions CreateRecordOptions()
+    {
+        var options = new JsonSerializerOptions(RecordJsonContext.Default.Options) { Converters = { new ExportTimeConverter() } };
+
+        // Only read-only options cache their type information.
+        options.MakeReadOnly();
+        return options;
+    }
+
+    private static async Task<Encoding?> SkipByteOrderMarkAsync(FileStream file, CancellationToken cancellationToken)
+    {
+        if (!file.CanSeek)
+        {
+            return null;
+        }
+
+        var start = new byte[3];
+        _ = await file.ReadAtLeastAsync(start, start.Length, throwOnEndOfStream: false, cancellationToken);
+        var encoding = Array.Find([Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode], candidate => start.AsSpan().StartsWith(candidate.Preamble));
+        file.Position = encoding?.Preamble.Length ?? 0;
+        return encoding;
+    }
+
+    private void Load(string section, JsonElement entry, ImportWorkspace workspace, ImportReport report)
+    {
+        if (section == MetadataExport.Header)
+        {
+            ReadHeader(entry);
+        }
+        else if (entry.TryGetProperty(MetadataExport.RecordField, out var native) || section == "buckets")
+        {
+            var row = native.ValueKind == JsonValueKind.Undefined ? ReadForeignBucket(entry) : ReadRow(native);
+            if (row.Row.Kind != SnapshotRowKind.Numbers && !workspace.TryAddExported(row))
+            {
+                throw new InvalidDataException("It repeats an earlier entry with different contents.");
+            }
+        }
+        else if (section == "credentials")
+        {
+            report.Add(ImportFinding.NoSecret, Text(entry, "access_key_id"));
+        }
+        else if (section == "objects")
+        {
+            report.Add(ImportFinding.ForeignObject, $"{Text(entry, "bucket")}/{Text(entry, "key")}");
+        }
+    }
+
+    private void ReadHeader(JsonElement header)
+    {
+        if (header.TryGetProperty("version", out var version) && version.ValueKind == JsonValueKind.Number && version.GetDouble() > MetadataExport.Version)
+        {
+            throw new InvalidDataException("A newer release wrote the file. Import it with that release.");
+        }
+
+        if (header.TryGetProperty(MetadataExport.PrecisionField, out var check) && !(check.TryGetInt64(out var value) && value == MetadataExport.PrecisionValue))
+        {
+            throw new InvalidDataException("A tool has rounded the large integers in the file, which corrupts blob ids. Import the original file.");
+        }
+
+        _hasHeader = true;
+        RootKey = Text(header, "root_key") is { Length: > 0 } key ? RootKey.Parse(key, "the export") : null;
+        if (Text(header, "store_id") is { Length: > 0 } id)
+        {
+            StoreId = id.Length == 32 && id.All(char.IsAsciiHexDigitLower) ? id : throw new InvalidDataException("store_id must be 32 lowercase hex digits.");
+            ExportedAt = ExportTimeConverter.Parse(Text(header, "exported_at"));
+        }
+    }
+
+    private static ImportedRow ReadRow(JsonElement native)
+    {
+        if (!Enum.TryParse<SnapshotRowKind>(Text(native, "kind"), out var kind))
+        {
+            throw new InvalidDataException($"This release does not support rows of kind {ImportReport.Quote(Text(native, "kind"))}.");
+        }
+
+        var record = native.GetProperty("record").Deserialize(RecordOptions.GetTypeInfo(MetadataExport.GetTypeInfo(kind).Type)) ?? throw new InvalidDataException("Its record is null.");
+        if (record is ObjectRecord version
+            && (string.IsNullOrEmpty(version.Key) || version.Order <= 0 || version.Order > DateTimeOffset.MaxValue.UtcTicks
+                || (version.UploadId is null && version.Size != version.Segments.Sum(segment => segment.Length))))
+        {
+            throw new InvalidDataException("The object's key, order or size is invalid.");
+        }
+
+        return new ImportedRow(Text(native, "bucket"), new SnapshotRow(kind, record)
+        {
+            Key = Text(native, "key"),
+            InlineBody = native.TryGetProperty("inline_body", out var body) ? body.GetBytesFromBase64() : default,
+        });
+    }
+
+    private static ImportedRow ReadForeignBucket(JsonElement entry)
+    {
+        var owner = Text(entry, "owner_id");
+        return new ImportedRow("", new SnapshotRow(SnapshotRowKind.Bucket, new BucketRecord
+        {
+            Name = Text(entry, "name") is { Length: > 0 } name ? name : throw new InvalidDataException("The bucket has no name."),
+            Region = Text(entry, "region") is { Length: > 0 } region ? region : "us-east-1",
+            OwnerId = owner,
+            CreatedAt = entry.TryGetProperty("created_at", out var at) && at.TryGetDateTimeOffset(out var created) ? created.ToUniversalTime() : default,
+            Acl = new AccessControlList(owner, [new AclGrant(GranteeKind.CanonicalUser, owner, AclPermission.FullControl)]),
+        }));
+    }
+
+    private static string Text(JsonElement entry, string name) => entry.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
+}

@@ -1,0 +1,107 @@
+using System.Security.Cryptography;
+using BleepStore.Api.Authentication.Identities;
+using BleepStore.Api.Rules.Encryption;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+
+namespace BleepStore.Api.Maintenance.Migration;
+
+/// <summary>Plans the import of accounts, IAM identities, access keys and encryption keys. Secrets are rewrapped with the target's root key.</summary>
+internal sealed class IdentityImportPlanner(ImportPlan plan)
+{
+    public void Run()
+    {
+        foreach (var pair in plan.Workspace.List(SnapshotRowKind.Account))
+        {
+            plan.Workspace.SetResult(pair, plan.Choose(pair.Exported, pair.Stored, ((AccountRecord)pair.Record).Id));
+        }
+
+        foreach (var pair in plan.Workspace.List(SnapshotRowKind.StoreKey))
+        {
+            PlanStoreKey(pair, (StoreKeyRecord)pair.Record);
+        }
+
+        foreach (var pair in plan.Workspace.List(SnapshotRowKind.Credential))
+        {
+            PlanCredential(pair, (CredentialRecord)pair.Record);
+        }
+
+        foreach (var pair in plan.Workspace.List(SnapshotRowKind.Identity))
+        {
+            PlanIdentity(pair, (IdentityRecord)pair.Record);
+        }
+    }
+
+    private void PlanStoreKey(RowPair pair, StoreKeyRecord key)
+    {
+        var context = StoreKeys.ContextOf(key.Id);
+        var stored = (pair.Stored?.Record as StoreKeyRecord)?.WrappedKey ?? default;
+        var wrapped = Rewrap(pair.Exported is null ? default : key.WrappedKey, stored, context);
+        if (!stored.IsEmpty && !stored.Span.SequenceEqual(wrapped.Span))
+        {
+            // Choosing either key would make the objects encrypted with the other unreadable.
+            plan.Report.Add(ImportFinding.DifferentStoreKey, context);
+        }
+
+        plan.Workspace.SetResult(pair, new SnapshotRow(SnapshotRowKind.StoreKey, key with { WrappedKey = wrapped }));
+    }
+
+    private void PlanCredential(RowPair pair, CredentialRecord credential)
+    {
+        if (plan.WasDeletedAtSource(pair, "credentials", credential.CreatedAt))
+        {
+            plan.RequireReplace(credential.AccessKey);
+            return;
+        }
+
+        var stored = (pair.Stored?.Record as CredentialRecord)?.WrappedSecret ?? default;
+        var wrapped = Rewrap(pair.Exported is null ? default : credential.WrappedSecret, stored, StoreCredentialLookup.ContextOf(credential.AccessKey));
+        if (wrapped.IsEmpty)
+        {
+            plan.Report.Add(ImportFinding.NoSecret, credential.AccessKey);
+            return;
+        }
+
+        var rewrapped = new SnapshotRow(SnapshotRowKind.Credential, credential with { WrappedSecret = wrapped });
+        plan.Workspace.SetResult(pair, plan.Choose(rewrapped, pair.Stored, credential.AccessKey));
+        plan.Workspace.Add(ImportSet.AccessKey, credential.AccessKey);
+    }
+
+    private void PlanIdentity(RowPair pair, IdentityRecord identity)
+    {
+        var name = $"{identity.AccountId}/{identity.Name}";
+
+        // A user lists only the keys that exist after the import. An account root keeps all, because startup finds the root account by them.
+        var keys = identity.AccessKeys.Union((pair.Stored?.Record as IdentityRecord)?.AccessKeys ?? [], StringComparer.Ordinal)
+            .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key) || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key))).ToList();
+        if (keys.Count == 0 && plan.WasDeletedAtSource(pair, "identities", identity.CreatedAt))
+        {
+            plan.RequireReplace(name);
+            return;
+        }
+
+        plan.Workspace.SetResult(pair, plan.Choose(WithKeys(pair.Exported), WithKeys(pair.Stored), name));
+
+        SnapshotRow? WithKeys(SnapshotRow? row) => row is null ? null : row with { Record = (IdentityRecord)row.Record with { AccessKeys = [.. keys] } };
+    }
+
+    /// <summary>
+    /// Returns the exported secret wrapped for the target, or the stored one if the export has none or the same. Unwrapping both proves that the root keys fit.
+    /// </summary>
+    private ReadOnlyMemory<byte> Rewrap(ReadOnlyMemory<byte> exported, ReadOnlyMemory<byte> stored, string context)
+    {
+        if (plan.Options.RootKey is not { } rootKey)
+        {
+            if (!exported.IsEmpty)
+            {
+                plan.Report.Add(ImportFinding.NoRootKey, context);
+            }
+
+            return exported.IsEmpty ? stored : exported;
+        }
+
+        var storedSecret = stored.IsEmpty ? [] : rootKey.Unwrap(stored.Span, context);
+        var secret = exported.IsEmpty ? storedSecret : (plan.Export.RootKey ?? rootKey).Unwrap(exported.Span, context);
+        return CryptographicOperations.FixedTimeEquals(secret, storedSecret) ? stored : rootKey.Wrap(secret, context);
+    }
+}

@@ -1,0 +1,53 @@
+using System.Collections.Concurrent;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Migration;
+
+/// <summary>Finds the blobs that the export or the database refers to but that the storage no longer has.</summary>
+internal static class ImportBlobCheck
+{
+    private const int BatchSize = 512;
+    private const int Concurrency = 16;
+
+    /// <summary>Returns the name of a blob in <see cref="ImportSet.MissingBlob"/>. The two sides may locate one blob differently.</summary>
+    public static string LocationOf(Segment segment) => $"{ImportWorkspace.NameOf(segment)}/{segment.Backend}/{segment.Locator}";
+
+    public static async Task RunAsync(ImportWorkspace workspace, IObjectStorage storage, CancellationToken cancellationToken)
+    {
+        var blobs = workspace.List(SnapshotRowKind.Version).Concat(workspace.List(SnapshotRowKind.Part))
+            .SelectMany(pair => (pair.Exported?.Segments ?? []).UnionBy(pair.Stored?.Segments ?? [], LocationOf))
+            .Where(segment => segment.Kind == SegmentKind.Blob);
+        foreach (var batch in blobs.Chunk(BatchSize))
+        {
+            var missing = new ConcurrentBag<Segment>();
+            await Parallel.ForEachAsync(batch, new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancellationToken }, async (segment, token) =>
+            {
+                if (!await ExistsAsync(storage, BlobWriter.ToBlob(segment), token))
+                {
+                    missing.Add(segment);
+                }
+            });
+            foreach (var segment in missing)
+            {
+                workspace.Add(ImportSet.MissingBlob, LocationOf(segment));
+            }
+        }
+    }
+
+    private static async Task<bool> ExistsAsync(IObjectStorage storage, StoredBlob blob, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var content = await storage.OpenAsync(blob, 0, Math.Min(1, blob.Length), cancellationToken);
+            return content is not null;
+        }
+        catch (BlobCorruptException e)
+        {
+            // A corrupt blob may be repairable, so it keeps its metadata.
+            return !e.IsAbsent;
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Metadata.Snapshots;
+
+namespace BleepStore.Api.Maintenance.Migration;
+
+/// <summary>The options of a metadata import.</summary>
+/// <param name="Replace">Whether the export wins over older rows in the database.</param>
+/// <param name="SkipMissing">Whether entries whose data is missing are left out instead of failing the import.</param>
+/// <param name="RootKey">The target's root key, or null if it has none yet.</param>
+internal sealed record ImportOptions(bool Replace, bool SkipMissing, RootKey? RootKey);
+
+/// <summary>The inputs of import planning, and the rules that apply to every kind of row.</summary>
+/// <param name="State">The state that earlier imports left in the database.</param>
+/// <param name="HasServed">Whether a server has ever started on the database.</param>
+internal sealed record ImportPlan(ExportFile Export, ImportWorkspace Workspace, ImportReport Report, ImportOptions Options, ImportState State, bool HasServed, DateTimeOffset Now)
+{
+    /// <summary>Returns whether a stored row came from an earlier export and is absent from this later one.</summary>
+    public bool WasDeletedAtSource(RowPair pair, string section, DateTimeOffset createdAt)
+        => pair.Exported is null && Export.Sections.Contains(section) && createdAt < State.Baseline
+            && (Export.ExportedAt > State.Baseline || (Export.ExportedAt == State.Baseline && State.Pending is not null));
+
+    /// <summary>Fails the import unless the operator allowed it to overwrite and remove rows.</summary>
+    public void RequireReplace(string name)
+    {
+        if (!Options.Replace)
+        {
+            Report.Add(ImportFinding.Outdated, name);
+        }
+    }
+
+    /// <summary>Chooses between two copies of a row when neither is known to be newer.</summary>
+    public SnapshotRow Choose(SnapshotRow? exported, SnapshotRow? stored, string name)
+    {
+        if (exported is null || stored is null || Options.Replace)
+        {
+            return (exported ?? stored)!;
+        }
+
+        if (!Workspace.AreEqual(exported, stored))
+        {
+            Report.Add(ImportFinding.Kept, name);
+        }
+
+        return stored;
+    }
+}

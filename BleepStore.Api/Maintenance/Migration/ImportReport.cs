@@ -1,0 +1,77 @@
+using System.Text.Json;
+
+namespace BleepStore.Api.Maintenance.Migration;
+
+/// <summary>How many rows an import adds, updates, removes, leaves unchanged and skips.</summary>
+internal readonly record struct ImportCounts(long Added, long Updated, long Removed, long Unchanged, long Skipped);
+
+/// <summary>A kind of problem that planning can find. An error stops the import before it changes anything.</summary>
+internal sealed record ImportFinding(bool IsError, string Problem, string Advice)
+{
+    public static readonly ImportFinding Outdated = new(
+        IsError: true, "Entries were changed or deleted in the source since the previous import", "Use --replace, or import into an empty database.");
+
+    public static readonly ImportFinding Locked = new(
+        IsError: true, "Locked versions conflict with newer objects", "Import into an empty database.");
+
+    public static readonly ImportFinding MissingData = new(
+        IsError: true, "Object data or multipart parts are missing", "Create a new, complete export, or use --skip-missing to leave these entries out.");
+
+    public static readonly ImportFinding MissingBucket = new(
+        IsError: true, "Entries belong to buckets that are in neither the export nor the database", "Export the buckets table too.");
+
+    public static readonly ImportFinding MissingStoreKey = new(
+        IsError: true, "Encrypted entries need a key that is in neither the export nor the database", "Export the store_keys table too.");
+
+    public static readonly ImportFinding DifferentStoreKey = new(
+        IsError: true, "The export and the database have different encryption keys with the same id", "Import into an empty database.");
+
+    public static readonly ImportFinding SharedBlob = new(
+        IsError: true, "Entries use the blob id of another entry", "Import an unedited export into an empty database.");
+
+    public static readonly ImportFinding Unverified = new(
+        IsError: true, "Entries may refer to deleted data, and the storage cannot be checked", "Make the storage available, or import into an empty database.");
+
+    public static readonly ImportFinding Dropped = new(
+        IsError: false, "Entries are left out because their data is missing", "Restore them from a backup if you need them.");
+
+    public static readonly ImportFinding Kept = new(
+        IsError: false, "Entries in the database differ from the export and are kept", "For an exact copy, import into an empty database.");
+
+    public static readonly ImportFinding NoSecret = new(
+        IsError: false, "Access keys are left out because the export has no secrets", "Export with --include-credentials, or create new keys.");
+
+    public static readonly ImportFinding NoRootKey = new(
+        IsError: false, "Keys are wrapped by a root key that is not in the export", "The server will not start until you copy the source's root key file or set BLEEPSTORE_ROOT_KEY.");
+
+    public static readonly ImportFinding ForeignObject = new(
+        IsError: false, "Objects exported by another product are left out", "Copy them with 'bleepstore import s3://BUCKET'.");
+}
+
+/// <summary>Counts the findings of an import and keeps a few examples of each.</summary>
+internal sealed class ImportReport
+{
+    private const int MaxExamples = 5;
+
+    private readonly Dictionary<ImportFinding, (long Count, string Examples)> _findings = [];
+
+    public bool HasErrors => _findings.Keys.Any(finding => finding.IsError);
+
+    public IEnumerable<string> Lines => _findings.OrderBy(pair => pair.Key.IsError).Select(pair
+        => $"{(pair.Key.IsError ? "error" : "warning")}: {pair.Key.Problem} ({pair.Value.Count}): {pair.Value.Examples}. {pair.Key.Advice}");
+
+    /// <summary>Quotes a name from the file so that control characters cannot reach the terminal.</summary>
+    public static string Quote(string name) => $"\"{JsonEncodedText.Encode(name, System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+
+    public void Add(ImportFinding finding, string name)
+    {
+        var (count, examples) = _findings.GetValueOrDefault(finding);
+        _findings[finding] = (count + 1, count switch
+        {
+            0 => Quote(name),
+            < MaxExamples => $"{examples}, {Quote(name)}",
+            MaxExamples => $"{examples} and more",
+            _ => examples,
+        });
+    }
+}

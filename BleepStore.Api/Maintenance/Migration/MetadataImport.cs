@@ -1,0 +1,171 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Maintenance.Migration;
+
+/// <summary>
+/// Imports an export in two phases. Planning compares the export, the database and the storage without changing anything. Applying takes many
+/// transactions, so it marks the database as incomplete until the last one. An interrupted import is finished by planning and applying again.
+/// </summary>
+internal sealed class MetadataImport
+{
+    private const int RowsPerCommand = 500;
+    private const int BytesPerCommand = 512 << 10;
+
+    // Parts precede their object in both orders: a stored version always has its parts, and a repeated import can still find the rest of a half-removed one.
+    private static readonly SnapshotRowKind[] RemovalOrder =
+    [
+        SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
+        SnapshotRowKind.Credential, SnapshotRowKind.Identity,
+    ];
+
+    private static readonly SnapshotRowKind[] WriteOrder =
+    [
+        SnapshotRowKind.Account, SnapshotRowKind.StoreKey, SnapshotRowKind.Credential, SnapshotRowKind.Identity, SnapshotRowKind.Bucket,
+        SnapshotRowKind.Upload, SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.CompletedUpload, SnapshotRowKind.Version,
+    ];
+
+    private readonly IMetadataStore _metadata;
+    private readonly ImportPlan _plan;
+    private readonly uint _highestBoot;
+    private readonly long _lastOrder;
+    private string? _storedState;
+
+    private MetadataImport(IMetadataStore metadata, ImportPlan plan, string? storedState, uint highestBoot, long lastOrder)
+        => (_metadata, _plan, _storedState, _highestBoot, _lastOrder) = (metadata, plan, storedState, highestBoot, lastOrder);
+
+    /// <summary>Plans the import and adds its findings to the report. The result may be applied only if the report has no errors.</summary>
+    /// <param name="storage">The store's object data, or null if it cannot be checked.</param>
+    /// <exception cref="InvalidDataException">The database cannot accept this export.</exception>
+    public static async Task<MetadataImport> PlanAsync(
+        ExportFile export,
+        ImportWorkspace workspace,
+        ImportReport report,
+        ImportOptions options,
+        IMetadataStore metadata,
+        IObjectStorage? storage,
+        DateTimeOffset now,
+        CancellationToken cancellationToken)
+    {
+        var storedState = await metadata.FindPropertyAsync(UpdateImportState.Property, cancellationToken);
+        var state = ImportState.Parse(storedState);
+        var highestBoot = (await metadata.ListBootsAsync(node: 0, cancellationToken)).Select(boot => boot.Boot).DefaultIfEmpty().Max();
+        var rows = SnapshotRows.ReadAsync(metadata, cancellationToken).Where(row => row.Kind != SnapshotRowKind.Numbers);
+        if (export.StoreId is { } id && id != metadata.StoreId && (highestBoot > 0 || storedState is not null || await rows.AnyAsync(cancellationToken)))
+        {
+            throw new InvalidDataException(
+                $"The database belongs to another store ({metadata.StoreId}) than the export ({id}). Use an empty database, or copy the objects with 'bleepstore import'.");
+        }
+
+        if (state.Pending is { } pending && ((export.ExportedAt ?? default) < pending.ExportedAt || !export.Sections.IsSupersetOf(pending.Sections)))
+        {
+            throw new InvalidDataException("An earlier import was interrupted, and this export is older or has fewer tables. Finish that import first, or use a new, complete export.");
+        }
+
+        var bucket = "";
+        await foreach (var row in rows.WithCancellation(cancellationToken))
+        {
+            bucket = (row.Record as BucketRecord)?.Name ?? bucket;
+            workspace.AddStored(new ImportedRow(bucket, row));
+        }
+
+        if (storage is not null)
+        {
+            await ImportBlobCheck.RunAsync(workspace, storage, cancellationToken);
+        }
+
+        var plan = new ImportPlan(export, workspace, report, options, state, HasServed: highestBoot > 0, now);
+        new IdentityImportPlanner(plan).Run();
+        var lastOrder = new ObjectImportPlanner(plan, isStorageChecked: storage is not null).Run(cancellationToken);
+        return new MetadataImport(metadata, plan, storedState, highestBoot, lastOrder);
+    }
+
+    /// <summary>Writes the planned changes.</summary>
+    /// <exception cref="InvalidDataException">A server or another import started on the database.</exception>
+    public async Task ApplyAsync(CancellationToken cancellationToken)
+    {
+        var (export, now) = (_plan.Export, _plan.Now);
+        var baseline = _plan.HasServed || _plan.State.Baseline > export.ExportedAt ? _plan.State.Baseline : export.ExportedAt ?? _plan.State.Baseline;
+        var pending = new PendingImport(RandomNumberGenerator.GetHexString(16), export.ExportedAt, [.. export.Sections]);
+        await SaveStateAsync(new ImportState(baseline, pending), cancellationToken);
+        await CancelGarbageAsync(cancellationToken);
+        foreach (var batch in Batch(RemovalOrder.SelectMany(_plan.Workspace.ListRemovals)))
+        {
+            await _metadata.ExecuteAsync(new RemoveStaleRows { Time = now, Rows = batch }, cancellationToken);
+        }
+
+        // Versions written later must sort after every imported one and after the baseline, even if this host's clock is behind.
+        var numbers = new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(Math.Max(_lastOrder, baseline?.UtcTicks ?? 0), LastBucketId: 0));
+        foreach (var batch in Batch(WriteOrder.SelectMany(_plan.Workspace.ListWrites).Append((new ImportedRow("", numbers), 0))))
+        {
+            if (await _metadata.ExecuteAsync(new ImportRows { Time = now, Rows = batch, Replaces = true }, cancellationToken) != batch.Length)
+            {
+                throw ConcurrentChange();
+            }
+        }
+
+        await SaveStateAsync(new ImportState(baseline, Pending: null), cancellationToken);
+    }
+
+    private async Task SaveStateAsync(ImportState state, CancellationToken cancellationToken)
+    {
+        var command = new UpdateImportState { Time = _plan.Now, Expected = _storedState, Value = state.ToJson(), ExpectedBoot = _highestBoot, StoreId = _plan.Export.StoreId };
+        _storedState = await _metadata.ExecuteAsync(command, cancellationToken) ? command.Value : throw ConcurrentChange();
+    }
+
+    /// <summary>Cancels the pending deletion of data that the import references again.</summary>
+    private async Task CancelGarbageAsync(CancellationToken cancellationToken)
+    {
+        (long Sequence, int Ordinal)? after = null;
+        while (await _metadata.ReadGarbageAsync(after, long.MaxValue, RowsPerCommand, cancellationToken) is { IsEmpty: false } page)
+        {
+            foreach (var entry in page.Where(entry => entry.Kind == GarbageKind.Bucket))
+            {
+                while (await _metadata.ExecuteAsync(new ExpandDeletedBucket { Time = _plan.Now, BucketId = entry.BucketId }, cancellationToken) > 0)
+                {
+                    // The deleted bucket's uploads become garbage rows of their own, which a later page returns.
+                }
+            }
+
+            ImmutableArray<(long, int)> canceled = [.. page.Where(IsInUse).Select(entry => (entry.Sequence, entry.Ordinal))];
+            await _metadata.ExecuteAsync(new CollectGarbage { Time = _plan.Now, Rows = canceled }, cancellationToken);
+            after = (page[^1].Sequence, page[^1].Ordinal);
+        }
+    }
+
+    // Garbage of the kind UnlistedParts stays if the upload is completed, because it spares the parts in the manifest.
+    private bool IsInUse(GarbageEntry entry) => entry switch
+    {
+        { Segment: { } segment } => _plan.Workspace.Contains(ImportSet.UsedBlob, ImportWorkspace.NameOf(segment)),
+        { UploadId: { } id } => _plan.Workspace.Contains(ImportSet.OpenUpload, id) || (entry.Kind == GarbageKind.Upload && _plan.Workspace.Contains(ImportSet.CompletedUpload, id)),
+        _ => false,
+    };
+
+    private static IEnumerable<ImmutableArray<ImportedRow>> Batch(IEnumerable<(ImportedRow Row, int SizeBytes)> rows)
+    {
+        var batch = ImmutableArray.CreateBuilder<ImportedRow>();
+        var batchBytes = 0;
+        foreach (var (row, sizeBytes) in rows)
+        {
+            batch.Add(row);
+            batchBytes += sizeBytes;
+            if (batch.Count == RowsPerCommand || batchBytes >= BytesPerCommand)
+            {
+                yield return batch.DrainToImmutable();
+                batchBytes = 0;
+            }
+        }
+
+        if (batch.Count > 0)
+        {
+            yield return batch.DrainToImmutable();
+        }
+    }
+
+    private static InvalidDataException ConcurrentChange() => new("A server or another import is changing the database. Stop it and run the import again.");
+}

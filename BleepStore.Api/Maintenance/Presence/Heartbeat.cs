@@ -1,0 +1,193 @@
+using System.Collections.Immutable;
+using BleepStore.Api.Maintenance.Background;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage.FileSystem;
+
+namespace BleepStore.Api.Maintenance.Presence;
+
+/// <summary>
+/// Exchanges heartbeats and active reader information between servers that share a store, and tracks which server is the maintenance leader. A server
+/// that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and its writes are fenced; its leadership lease expires before that. A standalone
+/// server is always the leader and sends no heartbeats.
+/// </summary>
+internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger) : BackgroundService
+{
+    /// <summary>The time without a heartbeat after which a server is evicted.</summary>
+    public static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DeregistrationTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<uint, (long Beat, long SeenAt)> _peers = [];
+    private readonly DateTimeOffset _startedAt = time.GetUtcNow();
+    private long _beat = 1;
+    private long _reportedAt;
+    private volatile bool _isLeader;
+
+    /// <summary>True while this server holds the exclusive maintenance lease.</summary>
+    public bool IsLeader => !metadata.IsShared || (_isLeader && time.GetElapsedTime(Interlocked.Read(ref _reportedAt)) < LeaseDuration);
+
+    /// <summary>Starts the work each time this server becomes the leader, and cancels it when leadership is lost.</summary>
+    public async Task RunWhileLeaderAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken)
+    {
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            if (!IsLeader)
+            {
+                await Task.Delay(Interval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                continue;
+            }
+
+            using var lead = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            var working = work(lead.Token);
+            while (IsLeader && !working.IsCompleted && !cancellationToken.IsCancellationRequested)
+            {
+                await Task.WhenAny(working, Task.Delay(metadata.IsShared ? Interval : Timeout.InfiniteTimeSpan, time, lead.Token));
+            }
+
+            await lead.CancelAsync();
+            await working;
+            if (!metadata.IsShared)
+            {
+                return;
+            }
+        }
+    }
+
+    public override async Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (metadata.IsShared)
+        {
+            await SendHeartbeatAsync(cancellationToken);
+        }
+
+        await base.StartAsync(cancellationToken);
+    }
+
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken);
+        if (metadata.IsShared)
+        {
+            // Use a timeout, because the last nodes of a stopping cluster have no quorum.
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            limit.CancelAfter(DeregistrationTimeout);
+            try
+            {
+                await metadata.ExecuteAsync(new RemoveServer { Time = time.GetUtcNow(), Boot = boot.Boot }, limit.Token);
+            }
+            catch (Exception e) when (e is IOException or OperationCanceledException)
+            {
+                Log.DeregistrationFailed(logger, e.Message);
+            }
+        }
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        while (metadata.IsShared && !stoppingToken.IsCancellationRequested)
+        {
+            await Task.Delay(Interval, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            try
+            {
+                await SendHeartbeatAsync(stoppingToken);
+            }
+            catch (Exception e) when (e is IOException or OperationCanceledException)
+            {
+                if (!stoppingToken.IsCancellationRequested)
+                {
+                    Log.HeartbeatFailed(logger, e.Message);
+                }
+            }
+        }
+    }
+
+    private async Task SendHeartbeatAsync(CancellationToken cancellationToken)
+    {
+        var started = time.GetTimestamp();
+        // Read the oldest sequence before the pinned blobs, in the same order as the garbage collector.
+        var oldest = readers.OldestHere(metadata.PublishedSequence);
+        var (blobs, uploads) = readers.NamedHere(ref oldest);
+        var role = await metadata.ExecuteAsync(
+            new ReportServer
+            {
+                Time = time.GetUtcNow(),
+                Server = new ServerRecord
+                {
+                    Boot = boot.Boot,
+                    Name = Environment.MachineName,
+                    StartedAt = _startedAt,
+                    Beat = ++_beat,
+                    OldestSequence = oldest,
+                    HeldBlobs = blobs,
+                    HeldUploads = uploads,
+                },
+            },
+            cancellationToken);
+        if (role == ServerStanding.Removed)
+        {
+            ProcessFatalErrors.Instance.End("This server was evicted after missing heartbeats and must be restarted");
+            return;
+        }
+
+        var peers = await RefreshPeersAsync(cancellationToken);
+        Interlocked.Exchange(ref _reportedAt, started);
+        var leads = role == ServerStanding.Leader;
+        if (leads != _isLeader)
+        {
+            _isLeader = leads;
+            Log.LeadershipChanged(logger, leads ? "Acquired" : "Lost");
+        }
+
+        foreach (var server in peers)
+        {
+            await CheckPeerAsync(server, cancellationToken);
+        }
+    }
+
+    /// <summary>Loads the other servers' latest heartbeats and makes their active readers visible to the garbage collector.</summary>
+    public async ValueTask<ImmutableArray<ServerRecord>> RefreshPeersAsync(CancellationToken cancellationToken)
+    {
+        if (!metadata.IsShared)
+        {
+            return [];
+        }
+
+        var (asOf, servers) = await metadata.ListServersAsync(cancellationToken);
+        var peers = servers.RemoveAll(server => server.Boot == boot.Boot);
+        readers.Elsewhere = new ReadersElsewhere(asOf, peers);
+        return peers;
+    }
+
+    private async ValueTask CheckPeerAsync(ServerRecord server, CancellationToken cancellationToken)
+    {
+        if (!_peers.TryGetValue(server.Boot, out var seen) || seen.Beat != server.Beat)
+        {
+            _peers[server.Boot] = (server.Beat, time.GetTimestamp());
+        }
+        else if (time.GetElapsedTime(seen.SeenAt) >= FailureTimeout
+            && await metadata.ExecuteAsync(new RemoveServer { Time = time.GetUtcNow(), Boot = server.Boot, Beat = server.Beat }, cancellationToken))
+        {
+            _peers.Remove(server.Boot);
+            Log.PeerEvicted(logger, server.Name, server.Boot, FailureTimeout.TotalSeconds);
+        }
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(1251, LogLevel.Information, "{Leads} maintenance leadership")]
+        public static partial void LeadershipChanged(ILogger logger, string leads);
+
+        [LoggerMessage(1252, LogLevel.Warning, "Evicted server {Name} (boot {Boot}) after {Seconds} s without a heartbeat")]
+        public static partial void PeerEvicted(ILogger logger, string name, uint boot, double seconds);
+
+        [LoggerMessage(1253, LogLevel.Warning, "Failed to send heartbeat: {Reason}")]
+        public static partial void HeartbeatFailed(ILogger logger, string reason);
+
+        [LoggerMessage(1254, LogLevel.Information, "Failed to deregister this server; it will be evicted when its heartbeat expires: {Reason}")]
+        public static partial void DeregistrationFailed(ILogger logger, string reason);
+    }
+}

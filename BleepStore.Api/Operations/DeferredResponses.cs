@@ -1,0 +1,46 @@
+using BleepStore.Api.Rules.Content;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Metadata;
+
+namespace BleepStore.Api.Operations;
+
+/// <summary>Runs long operations and converts exceptions to S3 errors. If the 200 status has already been sent, the error goes in the response body.</summary>
+internal sealed partial class DeferredResponses(CorruptionReporter corruption, ILogger<DeferredResponses> logger)
+{
+    /// <summary>Starts <paramref name="work"/>.</summary>
+    /// <param name="requestId">The request ID, for logging.</param>
+    /// <param name="bucket">The bucket of the object being read.</param>
+    /// <param name="key">The key of the object being read.</param>
+    /// <param name="reads">The content to protect from garbage collection. Reading any other content requires a separate reader registration.</param>
+    /// <param name="work">The long-running operation.</param>
+    public S3Response Start(string requestId, string bucket, string key, HeldContent reads, Func<Task<S3Response>> work)
+    {
+        // Local file I/O completes synchronously, so running inline could block this thread for the whole operation.
+        return S3Response.FromDeferred(Task.Run(() => RunAsync(requestId, bucket, key, work)), reads);
+    }
+
+    private async Task<S3Response> RunAsync(string requestId, string bucket, string key, Func<Task<S3Response>> work)
+    {
+        try
+        {
+            return await work();
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            corruption.Report(e, requestId, bucket, key);
+            var error = ExceptionErrors.Map(e);
+            if (error.Status is >= 500 and not 501)
+            {
+                Log.Failed(logger, requestId, error.Code, e);
+            }
+
+            return error;
+        }
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(1004, LogLevel.Error, "Request {RequestId}: deferred operation failed with {Code}")]
+        public static partial void Failed(ILogger logger, string requestId, string code, Exception exception);
+    }
+}

@@ -1,0 +1,196 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Authorization;
+using BleepStore.Api.Requests;
+using BleepStore.Api.Rules.Conditions;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Api.Rules.Encryption;
+using BleepStore.Api.Rules.Locks;
+using BleepStore.Api.Wire.Checksums;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Wire.Xml;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Operations.Objects;
+
+/// <summary>The shared implementation of GetObject and HeadObject.</summary>
+internal sealed class ObjectReadHandler(
+    IMetadataStore metadata,
+    ObjectReader reader,
+    PartReader parts,
+    EncryptionRules encryptions,
+    LockVisibility locks,
+    Authorizer authorizer,
+    TimeProvider time)
+{
+    /// <summary>Supported query parameters, for the OpenAPI document.</summary>
+    public static readonly ImmutableArray<string> OptionalQuery =
+    [
+        "versionId", "partNumber", "response-content-type", "response-content-encoding", "response-content-language", "response-content-disposition",
+        "response-cache-control", "response-expires",
+    ];
+
+    /// <summary>Supported headers, for the OpenAPI document.</summary>
+    public static readonly ImmutableArray<string> OptionalHeaders =
+    [
+        "Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "x-amz-checksum-mode", "x-amz-expected-bucket-owner",
+        .. EncryptionHeaders.CustomerKeyHeaders,
+    ];
+
+    /// <summary>Rejects response header overrides that are unknown or sent anonymously. As in AWS, this check precedes authorization.</summary>
+    public static S3Error? ValidateOverrides(VerifiedRequest request)
+    {
+        foreach (var parameter in request.Incoming.Query.Parameters)
+        {
+            if (!parameter.Name.StartsWith("response-", StringComparison.Ordinal))
+            {
+                continue;
+            }
+
+            if (!OptionalQuery.Contains(parameter.Name, StringComparer.Ordinal))
+            {
+                return S3Errors.Argument(
+                    parameter.Name,
+                    parameter.Value,
+                    $"{parameter.Name} is not in the set of overridable response headers. Please refer to the S3 API documentation for a complete list of overridable response headers.");
+            }
+
+            if (!request.IsSigned)
+            {
+                return S3Errors.InvalidRequest.WithMessage("Request specific response headers cannot be used for anonymous GET requests.");
+            }
+        }
+
+        return null;
+    }
+
+    public async ValueTask<S3Response> HandleAsync(S3Request request, bool withContent, CancellationToken cancellationToken)
+    {
+        if (request.Header("x-amz-checksum-mode") is not null && !ObjectHeaders.WantsChecksum(request))
+        {
+            return S3Errors.InvalidRequest.WithMessage("Value for x-amz-checksum-mode header is invalid.");
+        }
+
+        var part = 0;
+        if (request.Query["partNumber"] is { } partText && (!S3Number.TryParse(partText, out part) || part is < 1 or > S3Limits.MaxPartNumber))
+        {
+            return S3Errors.Argument("partNumber", partText, "Part number must be an integer between 1 and 10000, inclusive");
+        }
+
+        if (request.Object is not { } record)
+        {
+            return ObjectVersions.Missing(request);
+        }
+
+        var encryption = await encryptions.ForReadAsync(request, record, cancellationToken);
+        if (ReadConditions.Evaluate(request.Header, record, time) is { } condition)
+        {
+            return S3Response.FromError(condition).With("ETag", S3Xml.Quote(record.ETag)).With("Last-Modified", HttpDate.Format(record.LastModified))
+                .WithVersion(request.Bucket, record);
+        }
+
+        var locked = record.Lock == ObjectLock.None ? ObjectLock.None : await locks.FilterAsync(request, record, cancellationToken);
+        var response = part > 0
+            ? await PartAsync(request, record, part, encryption, withContent, cancellationToken)
+            : await RangeAsync(request, record, encryption, withContent, cancellationToken);
+        if (response.Error is not null)
+        {
+            return response;
+        }
+
+        // The tag count requires permission to read tags.
+        return !record.Tags.IsEmpty && await authorizer.IsAllowedOnObjectAsync(request, GetObjectTagging.GetRequirement(request.Incoming), cancellationToken)
+            ? response.WithLock(locked).With("x-amz-tagging-count", record.Tags.Length.ToString(CultureInfo.InvariantCulture))
+            : response.WithLock(locked);
+    }
+
+    private async ValueTask<S3Response> RangeAsync(
+        S3Request request, ObjectRecord record, ObjectEncryption? encryption, bool withContent, CancellationToken cancellationToken)
+    {
+        var header = ReadConditions.MatchesIfRange(request.Header("If-Range"), record) ? request.Header("Range") : null;
+        var range = ByteRange.Parse(header, record.Size, out var isSatisfiable);
+        if (!isSatisfiable)
+        {
+            return S3Errors.InvalidRange
+                .With("RangeRequested", header ?? "")
+                .With("ActualObjectSize", record.Size.ToString(CultureInfo.InvariantCulture));
+        }
+
+        var response = await ContentAsync(
+            request, record, range ?? new ByteRange(0, record.Size), range is null ? 200 : 206, encryption, withContent, cancellationToken);
+        return response
+            .With("Content-Range", range?.ToContentRange(record.Size))
+            .WithObject(request, record, wholeObject: range is null || range.Value.Length == record.Size);
+    }
+
+    private async ValueTask<S3Response> PartAsync(
+        S3Request request, ObjectRecord record, int number, ObjectEncryption? encryption, bool withContent, CancellationToken cancellationToken)
+    {
+        if (request.Header("Range") is not null)
+        {
+            return S3Errors.InvalidRequest.WithMessage("Cannot specify both Range header and partNumber query parameter");
+        }
+
+        if (await FindPartAsync(record, number, cancellationToken) is not { } range)
+        {
+            return S3Errors.InvalidPartNumber
+                .With("ActualPartCount", Math.Max(1, record.PartCount).ToString(CultureInfo.InvariantCulture))
+                .With("PartNumberRequested", number.ToString(CultureInfo.InvariantCulture));
+        }
+
+        // Return the part's checksum only if the object checksum is composite. A full-object checksum cannot validate one of several parts.
+        var isComposite = record.Checksum?.Type == (int)ChecksumType.Composite;
+        var part = isComposite && record.UploadId is { } uploadId && ObjectHeaders.WantsChecksum(request)
+            ? await parts.FindAsync(uploadId, number, cancellationToken)
+            : null;
+        var response = await ContentAsync(request, record, range, status: record.Size == 0 ? 200 : 206, encryption, withContent, cancellationToken);
+        return response
+            .With("Content-Range", record.Size == 0 ? null : range.ToContentRange(record.Size))
+            .With("x-amz-mp-parts-count", record.PartCount == 0 ? null : record.PartCount.ToString(CultureInfo.InvariantCulture))
+            .WithObject(request, record, wholeObject: record.PartCount <= 1 && !isComposite)
+            .WithPartChecksum(part?.Checksum, record.Checksum);
+    }
+
+    /// <summary>Finds a part's byte range. A non-multipart object is treated as a single part.</summary>
+    private async ValueTask<ByteRange?> FindPartAsync(ObjectRecord record, int number, CancellationToken cancellationToken)
+    {
+        if (record.UploadId is null)
+        {
+            return number == 1 ? new ByteRange(0, record.Size) : null;
+        }
+
+        for (var index = 0; ; index++)
+        {
+            if (await metadata.FindManifestChunkAsync(record.UploadId, chunk: index, cancellationToken) is not { } chunk)
+            {
+                return null;
+            }
+
+            var offset = chunk.Offset;
+            foreach (var part in chunk.Parts)
+            {
+                if (part.PartNumber == number)
+                {
+                    return new ByteRange(offset, part.Size);
+                }
+
+                offset += part.Size;
+            }
+        }
+    }
+
+    private async ValueTask<S3Response> ContentAsync(
+        S3Request request, ObjectRecord record, ByteRange range, int status, ObjectEncryption? encryption, bool withContent, CancellationToken cancellationToken)
+    {
+        if (!withContent)
+        {
+            return S3Response.FromContent(status, content: null, range.Length, HeldContent.None).WithEncryption(encryption);
+        }
+
+        var content = await reader.OpenAsync(new ObjectWithBody(record, request.InlineBody), range.Offset, range.Length, encryption?.Key, cancellationToken);
+        var isInMemory = content is MemoryStream || content == Stream.Null;
+        return S3Response.FromContent(status, content, range.Length, isInMemory ? HeldContent.None : HeldContent.Of(record)).WithEncryption(encryption);
+    }
+}

@@ -1,0 +1,116 @@
+using BleepStore.Api.Rules.Policies;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Operations.QueryApi.Iam;
+
+/// <summary>Errors and validation shared by IAM actions.</summary>
+internal static class IamConventions
+{
+    public static QueryError NotFound(IdentityKind kind, string name) => QueryErrors.NoSuchEntity.WithMessage(kind switch
+    {
+        IdentityKind.Policy => $"Policy {name} was not found.",
+        IdentityKind.OidcProvider => $"OpenIDConnect Provider not found for arn {name}",
+        _ => $"The {NameOf(kind)} with name {name} cannot be found.",
+    });
+
+    public static QueryError AlreadyExists(IdentityKind kind, string name) => QueryErrors.EntityAlreadyExists.WithMessage(kind switch
+    {
+        IdentityKind.Policy => $"A policy called {name} already exists. Duplicate names are not allowed.",
+        IdentityKind.OidcProvider => $"Provider with url {name} already exists.",
+        _ => $"{Capitalize(NameOf(kind))} with name {name} already exists.",
+    });
+
+    /// <summary>Maps a command status to an IAM error, or to null on success.</summary>
+    public static QueryError? ToError(IdentityStatus status, IdentityKind kind, string name) => status switch
+    {
+        IdentityStatus.Done => null,
+        IdentityStatus.Missing => NotFound(kind, name),
+        IdentityStatus.Exists => AlreadyExists(kind, name),
+        IdentityStatus.InUse => QueryErrors.DeleteConflict,
+        IdentityStatus.LimitExceeded => QueryErrors.LimitExceeded,
+        _ => QueryErrors.NoSuchEntity,
+    };
+
+    public static string NameOf(IdentityKind kind) => kind switch
+    {
+        IdentityKind.User => "user",
+        IdentityKind.Group => "group",
+        IdentityKind.Role => "role",
+        _ => "policy",
+    };
+
+    /// <summary>Reads and validates a policy document parameter.</summary>
+    /// <exception cref="QueryException">ValidationError if the document is missing or too long; MalformedPolicyDocument if it is invalid.</exception>
+    public static string GetDocument(this QueryRequest request, string parameter, PolicyKind kind) => request.GetDocument(parameter, kind, out _);
+
+    /// <summary>Reads and validates a policy document parameter, and also returns the parsed policy.</summary>
+    /// <exception cref="QueryException">ValidationError if the document is missing or too long; MalformedPolicyDocument if it is invalid.</exception>
+    public static string GetDocument(this QueryRequest request, string parameter, PolicyKind kind, out PolicyDocument policy)
+    {
+        var document = request.Get(parameter);
+        if (document.Length is 0 or > IamLimits.MaxDocumentCharacters)
+        {
+            throw QueryRequest.Invalid(parameter, "...", $"Member must have length between 1 and {IamLimits.MaxDocumentCharacters}");
+        }
+
+        try
+        {
+            policy = PolicyDocument.Parse(document.TrimStart(), kind);
+            return document;
+        }
+        catch (PolicyException e)
+        {
+            throw new QueryException(QueryErrors.MalformedPolicyDocument.WithMessage(e.Message), e);
+        }
+    }
+
+    /// <summary>Returns the size that counts toward quotas, which excludes whitespace.</summary>
+    public static int SizeOf(string document) => document.Count(c => !char.IsWhiteSpace(c));
+
+    /// <summary>URL-encodes a policy document for an IAM response.</summary>
+    public static string Escape(string document) => Uri.EscapeDataString(document);
+
+    /// <summary>Builds a command that creates an identity, subject to the account quota.</summary>
+    public static CreateIdentity CreateCommand(IdentityRecord identity)
+        => new() { Time = identity.CreatedAt, Identity = identity, Limit = IamLimits.GetQuota(identity.Kind) };
+
+    /// <summary>Maps the result of <see cref="CreateCommand"/> to an IAM error, or to null on success.</summary>
+    public static QueryError? ToCreateError(IdentityStatus status, IdentityRecord identity) => status == IdentityStatus.LimitExceeded
+        ? QueryErrors.LimitExceeded.WithMessage($"Cannot exceed quota for {PluralOf(identity.Kind)}PerAccount: {IamLimits.GetQuota(identity.Kind)}")
+        : ToError(status, identity.Kind, identity.Name);
+
+    /// <summary>Deletes an identity, or reports the first dependency that prevents deletion.</summary>
+    public static async ValueTask<QueryResponse> DeleteIdentityAsync(
+        this IMetadataStore metadata, DeleteIdentity command, string displayName, CancellationToken cancellationToken)
+    {
+        var status = await metadata.ExecuteAsync(command, cancellationToken);
+        if (status == IdentityStatus.InUse
+            && await metadata.FindIdentityAsync(command.AccountId, command.Kind, command.Name, cancellationToken) is { } identity)
+        {
+            return QueryErrors.DeleteConflict.WithMessage(GetConflictMessage(identity));
+        }
+
+        return ToError(status, command.Kind, displayName) is { } error ? error : QueryResponse.Success;
+    }
+
+    private static string GetConflictMessage(IdentityRecord identity) => identity switch
+    {
+        { Kind: IdentityKind.Policy } => "Cannot delete a policy attached to entities.",
+        { AttachedPolicies.IsEmpty: false } => "Cannot delete entity, must detach all policies first.",
+        { InlinePolicies.IsEmpty: false } => "Cannot delete entity, must delete policies first.",
+        { AccessKeys.IsEmpty: false } => "Cannot delete entity, must delete access keys first.",
+        _ => "Cannot delete entity, must remove users from group first.",
+    };
+
+    private static string PluralOf(IdentityKind kind) => kind switch
+    {
+        IdentityKind.Policy => "Policies",
+        IdentityKind.OidcProvider => "OpenIdConnectProviders",
+        _ => Capitalize(NameOf(kind)) + "s",
+    };
+
+    private static string Capitalize(string word) => char.ToUpperInvariant(word[0]) + word[1..];
+}

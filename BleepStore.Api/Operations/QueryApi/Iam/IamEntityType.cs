@@ -1,0 +1,17 @@
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Operations.QueryApi.Iam;
+
+/// <summary>An IAM entity type that can have policies.</summary>
+/// <param name="Kind">User, group or role.</param>
+/// <param name="TypeName">The type name used in actions, such as "User" in <c>PutUserPolicy</c>.</param>
+/// <param name="MaxCharacters">The maximum combined size of the entity's inline policies.</param>
+internal sealed record IamEntityType(IdentityKind Kind, string TypeName, int MaxCharacters)
+{
+    public static readonly IamEntityType User = new(IdentityKind.User, "User", IamLimits.MaxUserPolicyCharacters);
+    public static readonly IamEntityType Group = new(IdentityKind.Group, "Group", IamLimits.MaxGroupPolicyCharacters);
+    public static readonly IamEntityType Role = new(IdentityKind.Role, "Role", IamLimits.MaxRolePolicyCharacters);
+
+    /// <summary>The request parameter that contains the entity name.</summary>
+    public string Parameter => TypeName + "Name";
+}

@@ -1,0 +1,75 @@
+using System.Buffers.Text;
+using System.Collections.Immutable;
+using System.Text;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Operations.QueryApi.Iam;
+
+/// <summary>Paginates IAM list responses.</summary>
+internal sealed class IamPaginator(IMetadataStore metadata)
+{
+    private const int BatchSize = 500;
+
+    /// <summary>Reads one page of identities that match a predicate.</summary>
+    public async ValueTask<(ImmutableArray<IdentityRecord> Items, string? NextMarker)> ListAsync(
+        QueryRequest request, IdentityKind kind, Func<IdentityRecord, bool> predicate, CancellationToken cancellationToken)
+    {
+        var (limit, after) = (request.MaxItems, FindMarker(request));
+        var items = ImmutableArray.CreateBuilder<IdentityRecord>();
+        while (true)
+        {
+            var rows = await metadata.ListIdentitiesAsync(request.AccountId, kind, after, BatchSize, cancellationToken);
+            foreach (var row in rows)
+            {
+                if (!predicate(row))
+                {
+                    continue;
+                }
+
+                if (items.Count == limit)
+                {
+                    return (items.ToImmutable(), EncodeMarker(items[^1].Name));
+                }
+
+                items.Add(row);
+            }
+
+            if (rows.Length < BatchSize)
+            {
+                return (items.ToImmutable(), null);
+            }
+
+            after = rows[^1].Name;
+        }
+    }
+
+    /// <summary>Returns one page of an in-memory collection, sorted by name.</summary>
+    public static (ImmutableArray<T> Items, string? NextMarker) Page<T>(QueryRequest request, IEnumerable<T> all, Func<T, string> nameOf)
+    {
+        var (limit, after) = (request.MaxItems, FindMarker(request));
+        var rest = all.OrderBy(nameOf, StringComparer.Ordinal).Where(item => after is null || string.CompareOrdinal(nameOf(item), after) > 0)
+            .Take(limit + 1).ToImmutableArray();
+        return rest.Length > limit ? (rest[..limit], EncodeMarker(nameOf(rest[limit - 1]))) : (rest, null);
+    }
+
+    private static string EncodeMarker(string name) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(name));
+
+    private static string? FindMarker(QueryRequest request)
+    {
+        if (request.Find("Marker") is not { } marker)
+        {
+            return null;
+        }
+
+        try
+        {
+            return new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true).GetString(Base64Url.DecodeFromChars(marker));
+        }
+        catch (Exception e) when (e is FormatException or DecoderFallbackException)
+        {
+            throw new QueryException(QueryErrors.ValidationError.WithMessage("Invalid Marker."), e);
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using BleepStore.Api.Requests;
+using BleepStore.Api.Rules.Configurations;
+using BleepStore.Api.Rules.Policies;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Rules.Acl;
+
+/// <summary>Applies a bucket's Object Ownership and Block Public Access settings to ACLs.</summary>
+internal static class AclRestrictions
+{
+    /// <summary>Rejects an ACL that the request's bucket does not allow.</summary>
+    /// <exception cref="S3Exception">AccessControlListNotSupported or AccessDenied.</exception>
+    public static void Check(S3Request request, AccessControlList acl) => Check(request, request.Bucket, acl);
+
+    /// <summary>Rejects an ACL that the specified bucket does not allow.</summary>
+    /// <exception cref="S3Exception">AccessControlListNotSupported or AccessDenied.</exception>
+    public static void Check(S3Request request, BucketRecord bucket, AccessControlList acl)
+    {
+        var access = BucketAccess.ForBucket(bucket);
+        if (access.AreAclsDisabled && !IsBucketOwnerFullControl(request, bucket, acl))
+        {
+            throw new S3Exception(S3Errors.AccessControlListNotSupported.With("BucketName", bucket.Name));
+        }
+
+        if (access.Block.BlockPublicAcls && AclRules.IsPublic(acl))
+        {
+            throw new S3Exception(S3Errors.AccessDenied);
+        }
+    }
+
+    /// <summary>Determines the owner and ACL of a new object.</summary>
+    /// <param name="requested">The requested ACL, or null if none was specified.</param>
+    /// <exception cref="S3Exception">AccessControlListNotSupported or AccessDenied.</exception>
+    public static AccessControlList ForNewObject(S3Request request, AccessControlList? requested)
+    {
+        if (requested is not null)
+        {
+            Check(request, requested);
+        }
+
+        var isBucketOwners = BucketAccess.ForBucket(request.Bucket).Ownership switch
+        {
+            ObjectOwnership.BucketOwnerEnforced => true,
+            ObjectOwnership.BucketOwnerPreferred => request.Header("x-amz-acl") == CannedAcl.BucketOwnerFullControl,
+            _ => false,
+        };
+        return isBucketOwners ? CannedAcl.Private(request.Bucket.OwnerId) : requested ?? CannedAcl.Private(request.CallerId);
+    }
+
+    /// <summary>Returns the effective ACL, which is full control for the bucket owner if ACLs are disabled.</summary>
+    public static AccessControlList GetEffectiveAcl(BucketRecord bucket, AccessControlList acl)
+        => BucketAccess.ForBucket(bucket).AreAclsDisabled ? CannedAcl.Private(bucket.OwnerId) : acl;
+
+    // Accepts either the canned ACL or the equivalent explicit grant.
+    private static bool IsBucketOwnerFullControl(S3Request request, BucketRecord bucket, AccessControlList acl)
+        => request.Header("x-amz-acl") is { } canned
+            ? canned == CannedAcl.BucketOwnerFullControl
+            : acl.Grants is [{ Kind: GranteeKind.CanonicalUser, Permission: AclPermission.FullControl } grant] && grant.Grantee == bucket.OwnerId;
+}

@@ -1,0 +1,28 @@
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Rules.Content;
+
+/// <summary>Logs and counts corruption detected by requests. Call it once, at the point where the exception is handled.</summary>
+internal sealed partial class CorruptionReporter(CorruptionCounters counts, ILogger<CorruptionReporter> logger)
+{
+    private const int MaxLoggedKey = 1024;
+
+    /// <summary>Reports <paramref name="exception"/> if it indicates corruption.</summary>
+    /// <param name="bucket">Bucket of the object that was read.</param>
+    /// <param name="key">The object key.</param>
+    public void Report(Exception exception, string requestId, string? bucket, string? key)
+    {
+        if (exception is BlobCorruptException corruption)
+        {
+            counts.Add(CorruptionSource.Read);
+            Log.CorruptionDetected(logger, requestId, bucket, LogText.Escape(key ?? "", MaxLoggedKey), corruption.Blob, corruption.Detail);
+        }
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(1012, LogLevel.Error, "Request {RequestId}: corrupt data in {Bucket}/{Key}, blob {Blob}: {Detail}")]
+        public static partial void CorruptionDetected(ILogger logger, string requestId, string? bucket, string key, BlobId blob, string detail);
+    }
+}

@@ -1,0 +1,76 @@
+using BleepStore.Api.Rules.Configurations;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Api.Rules.Expiration;
+
+/// <summary>Pure functions that determine when lifecycle actions are due for object versions and uploads.</summary>
+internal static class LifecycleEvaluator
+{
+    /// <summary>Returns the current version's earliest expiration time and its rule, or null if no rule applies.</summary>
+    public static (DateTimeOffset At, LifecycleRule Rule)? FindExpiration(
+        LifecycleConfiguration configuration, ObjectRecord current, LifecycleCalendar calendar)
+    {
+        (DateTimeOffset At, LifecycleRule Rule)? found = null;
+        foreach (var rule in configuration.Rules)
+        {
+            var at = !rule.IsEnabled || !rule.Filter.Matches(current) ? null
+                : rule.ExpirationDays is { } days ? calendar.DueAt(current.LastModified, days)
+                : rule.ExpirationDate;
+            if (at is { } due && (found is null || due < found.Value.At))
+            {
+                found = (due, rule);
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns an upload's earliest abort time and its rule, or null if no rule applies.</summary>
+    public static (DateTimeOffset At, LifecycleRule Rule)? FindAbort(
+        LifecycleConfiguration configuration, string key, DateTimeOffset initiatedAt, LifecycleCalendar calendar)
+    {
+        (DateTimeOffset At, LifecycleRule Rule)? found = null;
+        foreach (var rule in configuration.Rules)
+        {
+            if (rule is { IsEnabled: true, AbortUploadDays: { } days } && rule.Filter.MatchesKey(key)
+                && calendar.DueAt(initiatedAt, days) is var due && (found is null || due < found.Value.At))
+            {
+                found = (due, rule);
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns how many newer noncurrent versions must exist before this version is deleted, or null if it is not yet due.</summary>
+    /// <param name="version">The noncurrent version or delete marker.</param>
+    /// <param name="since">The time at which the version became noncurrent.</param>
+    public static int? FindRetainedVersionCount(
+        LifecycleConfiguration configuration, ObjectRecord version, DateTimeOffset since, DateTimeOffset now, LifecycleCalendar calendar)
+    {
+        int? fewest = null;
+        foreach (var rule in configuration.Rules)
+        {
+            if (rule is { IsEnabled: true, NoncurrentDays: { } days } && Matches(rule, version) && now >= calendar.DueAt(since, days))
+            {
+                fewest = Math.Min(fewest ?? int.MaxValue, rule.NewerNoncurrentVersions ?? 0);
+            }
+        }
+
+        return fewest;
+    }
+
+    /// <summary>Checks whether a delete marker with no remaining versions is due for removal.</summary>
+    public static bool IsMarkerDue(LifecycleConfiguration configuration, ObjectRecord marker, DateTimeOffset now, LifecycleCalendar calendar)
+        => configuration.Rules.Any(rule => rule.IsEnabled
+            && Matches(rule, marker)
+            && (rule.ExpiredObjectDeleteMarker == true
+                || (rule.ExpirationDays is { } days && now >= calendar.DueAt(marker.LastModified, days))
+                || now >= rule.ExpirationDate));
+
+    // Delete markers never match tag or size filters.
+    private static bool Matches(LifecycleRule rule, ObjectRecord version)
+        => version.IsDeleteMarker
+            ? rule.Filter.MatchesKey(version.Key) && rule.Filter.Tags.IsEmpty && !rule.Filter.HasSize
+            : rule.Filter.Matches(version);
+}

@@ -1,0 +1,149 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Invocation;
+using System.CommandLine.Parsing;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Wire.Protocol;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>Parses the <c>bleepstore</c> command line and runs the selected command.</summary>
+internal static class CommandLineApp
+{
+    // The project file passes this as the first argument of dotnet run.
+    private const string CheckoutOption = "--checkout";
+
+    /// <summary>Runs the command and returns its exit code.</summary>
+    public static async Task<int> RunAsync(
+        string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors)
+    {
+        if (arguments is [CheckoutOption, var checkout, .. var others])
+        {
+            arguments = others;
+            environment = new Dictionary<string, string>(environment, StringComparer.Ordinal) { [DataDirectory.CheckoutVariable] = checkout };
+        }
+
+        var root = BuildRoot(new CommandBuilder(environment, output, errors));
+        var parsed = root.Parse(arguments);
+        if (parsed.Errors.Count > 0)
+        {
+            await errors.WriteLineAsync(FormatParseError(parsed));
+            return ExitCodes.Usage;
+        }
+
+        return await parsed.InvokeAsync(new InvocationConfiguration
+        {
+            Output = output,
+            Error = errors,
+            EnableDefaultExceptionHandler = false,
+            ProcessTerminationTimeout = null,
+        });
+    }
+
+    // Report only the first error, because the value of a mistyped option would appear as a second one.
+    private static string FormatParseError(ParseResult parsed)
+    {
+        if (parsed.CommandResult.Command is { Action: null, Subcommands.Count: > 0 } group)
+        {
+            return FormatSubcommandError(group, string.Join(' ', Path(parsed.CommandResult).Skip(1)), parsed.UnmatchedTokens);
+        }
+
+        var error = parsed.Errors[0].Message;
+        var names = parsed.CommandResult.Command.Options.Select(option => option.Name);
+        return parsed.UnmatchedTokens is [var first, ..] && error.Contains($"'{first}'", StringComparison.Ordinal)
+            ? $"bleepstore: {error.TrimEnd('.')}{NearestName.Suggestion(first, names)} (bleepstore --help lists the options)"
+            : $"bleepstore: {error} (bleepstore --help lists the options)";
+    }
+
+    private static string FormatSubcommandError(Command group, string path, IReadOnlyList<string> unmatched)
+    {
+        var verbs = group.Subcommands.Select(command => command.Name).ToArray();
+        var error = unmatched is [var first, ..] ? $"unknown command {path} {first}{NearestName.Suggestion(first, verbs)}" : $"{path} needs a command.";
+        return $"bleepstore: {error} Available commands: {string.Join(", ", verbs)} (see bleepstore {path} --help)";
+    }
+
+    private static IEnumerable<string> Path(SymbolResult? result)
+        => result is CommandResult command ? [.. Path(command.Parent), command.Parent is null ? "bleepstore" : command.Command.Name] : [];
+
+    /// <summary>Builds the command tree. <c>docs/cli.md</c> is generated from it.</summary>
+    public static RootCommand BuildRoot(CommandBuilder cli)
+    {
+        var options = new ServeOptions();
+        var root = new RootCommand("BleepStore: an S3-compatible object store.");
+        cli.Bind(root, options.All, ServeAsync);
+        var serve = cli.Create("serve", "Run the server until SIGTERM or Ctrl-C (the default command).", options.All, ServeAsync);
+        options.AddFolderTo(serve);
+        var checks = new CheckOptions();
+        Command[] commands =
+        [
+            serve,
+            CreateCheck("fsck", "Check metadata and object data for consistency (offline).", checks.FsckOptions, checks.ReadFsck),
+            CreateCheck("scrub", "Read and verify all object data (offline).", checks.ScrubCommandOptions, checks.ReadScrub),
+            .. new AdminCommands(cli).All,
+            new ClusterCommands(cli).Create(),
+            .. new BackupCommands(cli).All,
+            .. new StorageCommands(cli).All,
+            new BucketCommands(cli).Create(),
+            new HealthCommand(cli).Create(),
+            new MetaCommands(cli).Create(),
+            new ImportCommand(cli).Create(),
+            new DevCommand(cli).Create(),
+        ];
+        foreach (var command in commands)
+        {
+            root.Subcommands.Add(command);
+        }
+
+        foreach (var option in root.Options)
+        {
+            if (option is VersionOption version)
+            {
+                version.Action = new PrintVersion();
+            }
+            else if (option is HelpOption { Action: HelpAction help } helpOption)
+            {
+                helpOption.Action = new HelpWithExitCodes(help);
+            }
+        }
+
+        return root;
+
+        Task<int> ServeAsync(ParseResult parsed, CancellationToken cancellationToken)
+            => ServeCommand.RunAsync(options.Read(parsed, cli.Environment), cli.Output, cli.Errors, cancellationToken);
+
+        Command CreateCheck(string name, string description, IEnumerable<Option> all, Func<ParseResult, CheckArguments> read)
+        {
+            var command = cli.Create(name, description, all, (parsed, cancellationToken)
+                => CheckCommand.RunAsync(read(parsed), cli.Environment, cli.Output, cli.Errors, cancellationToken));
+            checks.AddFolderTo(command);
+            return command;
+        }
+    }
+
+    /// <summary>Prints name and version.</summary>
+    private sealed class PrintVersion : SynchronousCommandLineAction
+    {
+        public override bool ClearsParseErrors => true;
+
+        public override int Invoke(ParseResult parseResult)
+        {
+            parseResult.InvocationConfiguration.Output.WriteLine($"bleepstore {BuildInformation.Version}");
+            return ExitCodes.Success;
+        }
+    }
+
+    /// <summary>Adds the exit codes to the help text.</summary>
+    private sealed class HelpWithExitCodes(HelpAction inner) : SynchronousCommandLineAction
+    {
+        public override bool ClearsParseErrors => true;
+
+        public override int Invoke(ParseResult parseResult)
+        {
+            var result = inner.Invoke(parseResult);
+            parseResult.InvocationConfiguration.Output.WriteLine(
+                "Any configuration key can be set with an environment variable, such as BLEEPSTORE__SERVER__PORT=9000 for server.port.\n");
+            parseResult.InvocationConfiguration.Output.WriteLine(ExitCodes.Help);
+            return result;
+        }
+    }
+}

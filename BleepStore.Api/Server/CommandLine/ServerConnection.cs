@@ -1,0 +1,55 @@
+using System.CommandLine;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using BleepStore.Api.Server.Configuration;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>Connects CLI commands to the server described by the configuration.</summary>
+internal static class ServerConnection
+{
+    public static Option<string?> CreateUrlOption() => new("--url") { Description = "Server URL (default: from the configuration)", HelpName = "URL" };
+
+    /// <summary>Resolves the S3 endpoint.</summary>
+    /// <param name="url">The value of <c>--url</c>, if specified.</param>
+    /// <exception cref="ConfigurationException">The URL is invalid or the port is unknown.</exception>
+    public static Uri ResolveS3Url(ServerOptions server, string? url)
+        => url is null
+            ? server.Port == 0
+                ? throw new ConfigurationException("server.port = 0: the server's port is unknown. Specify the address with --url.")
+                : GetLocalUrl(server.Host, server.Port, server.IsTls)
+            : Uri.TryCreate(url, UriKind.Absolute, out var parsed) && parsed.Scheme is "http" or "https"
+                ? parsed
+                : throw new ConfigurationException($"--url = {url}: must be the URL of a server, such as http://127.0.0.1:9000.");
+
+    /// <summary>Builds a listener's URL, replacing a wildcard host with loopback.</summary>
+    public static Uri GetLocalUrl(string host, int port, bool isTls)
+        => new UriBuilder(isTls ? "https" : "http", host is "*" or "0.0.0.0" or "::" or "[::]" ? "127.0.0.1" : host, port).Uri;
+
+    /// <summary>Creates a handler that also trusts the server's configured certificate, which is rarely valid for a loopback address.</summary>
+    public static HttpMessageHandler CreateHandler(ServerOptions server)
+    {
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false };
+        if (server.TlsCertificate is { } path)
+        {
+            handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, errors)
+                => errors == SslPolicyErrors.None || (certificate is not null && MatchesCertificateFile(path, certificate));
+        }
+
+        return handler;
+    }
+
+    private static bool MatchesCertificateFile(string path, X509Certificate presented)
+    {
+        try
+        {
+            using var own = X509Certificate2.CreateFromPem(File.ReadAllText(path));
+            return own.RawDataMemory.Span.SequenceEqual(presented.GetRawCertData());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            return false;
+        }
+    }
+}

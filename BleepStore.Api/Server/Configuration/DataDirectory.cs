@@ -1,0 +1,98 @@
+namespace BleepStore.Api.Server.Configuration;
+
+/// <summary>
+/// Resolves paths under the data directory (the <c>data</c> key), such as <c>metadata.db</c> and <c>objects</c>. Each has its own override key.
+/// </summary>
+internal sealed class DataDirectory
+{
+    /// <summary>The environment variable that holds the repository root when started by <c>dotnet run</c>.</summary>
+    public const string CheckoutVariable = "BLEEPSTORE_CHECKOUT";
+
+    private const string Key = "data";
+    private const string MetadataKey = "metadata.sqlite.path";
+    private const string ObjectsKey = "storage.local.root_dir";
+    private const string BlobsKey = "storage.sqlite.path";
+    private const string JournalKey = "metadata.local.root_dir";
+    private const string DefaultPath = "./data";
+    private const string DatabaseName = "metadata.db";
+    private const string ObjectsName = "objects";
+    private const string BlobsName = "blobs.db";
+    private const string JournalName = "metadata";
+
+    private readonly SettingReader _settings;
+    private readonly string? _checkout;
+    private readonly string _path;
+    private readonly string? _warning;
+
+    public DataDirectory(SettingReader settings, IReadOnlyDictionary<string, string> environment)
+    {
+        _settings = settings;
+        _checkout = environment.GetValueOrDefault(CheckoutVariable);
+        var path = ExpandHome(settings.Read(Key, DefaultPath, SettingTypes.Text));
+        (_path, _warning) = _checkout is null ? (path, null) : Locate(_checkout, path, IsSet ? Environment.CurrentDirectory : _checkout, ContainsStore);
+    }
+
+    /// <summary>A warning that the store's location is ambiguous, or null.</summary>
+    public string? Warning { get; private set; }
+
+    private bool IsSet => _settings.OriginOf(Key) is not null;
+
+    /// <summary>Returns the path of the SQLite metadata database.</summary>
+    public string ReadMetadataPath(bool isUsed) => Read(MetadataKey, DatabaseName, isUsed);
+
+    /// <summary>Returns the root directory of the <c>local</c> storage backend.</summary>
+    public string ReadObjectsPath(bool isUsed) => Read(ObjectsKey, ObjectsName, isUsed);
+
+    /// <summary>Returns the database path of the <c>sqlite</c> storage backend.</summary>
+    public string ReadBlobsPath(bool isUsed) => Read(BlobsKey, BlobsName, isUsed);
+
+    /// <summary>Returns the directory of the <c>local</c> metadata engine.</summary>
+    public string ReadJournalPath(bool isUsed) => Read(JournalKey, JournalName, isUsed);
+
+    /// <summary>Returns the directory for this node's cluster state.</summary>
+    public string ReadClusterPath() => Path.GetFullPath(Read("cluster.data_dir", "cluster", isUsed: true));
+
+    private string Read(string key, string name, bool isUsed)
+    {
+        var defaultPath = Path.Join(_path, name);
+        var path = _settings.Read(key, defaultPath, SettingTypes.Text);
+        if (!isUsed)
+        {
+            return path;
+        }
+
+        if (_settings.OriginOf(key) is null)
+        {
+            Warning = _warning;
+            return path;
+        }
+
+        if (IsSet && Path.GetFullPath(path) != Path.GetFullPath(defaultPath))
+        {
+            _settings.Reject(key, $"conflicts with data = {_path} ({_settings.OriginOf(Key)}), which implies {defaultPath}; remove one of the two settings.");
+        }
+
+        return _checkout is null ? path : Locate(_checkout, path, Environment.CurrentDirectory, Path.Exists).Path;
+    }
+
+    /// <summary>
+    /// Falls back to an existing store under the project directory, which <c>dotnet run</c> may have used as its working directory. Creating an empty
+    /// store instead would look like data loss.
+    /// </summary>
+    private static (string Path, string? Notice) Locate(string checkout, string path, string start, Func<string, bool> exists)
+    {
+        var resolved = Path.GetFullPath(path, start);
+        var inProject = Path.GetFullPath(path, Path.Join(checkout, "BleepStore.Api"));
+        return resolved == inProject || !exists(inProject) ? (resolved, null)
+            : exists(resolved) ? (resolved, $"found two stores: using {resolved} and ignoring {inProject}. To use the other store, pass --data {inProject}.")
+            : (inProject, $"using the existing store in {inProject}. The expected location is {resolved}; stop the server and move the directory there.");
+    }
+
+    private static bool ContainsStore(string folder) => File.Exists(Path.Join(folder, DatabaseName)) || Directory.Exists(Path.Join(folder, ObjectsName));
+
+    // The shell does not expand a tilde in --data=~/x or in a configuration file.
+    private static string ExpandHome(string path)
+        => path == "~" || path.StartsWith("~/", StringComparison.Ordinal)
+            ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[1..])
+            : path;
+}

@@ -1,0 +1,144 @@
+using System.Buffers;
+using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging.Console;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>
+/// Writes log lines in batches, because a write and a thread wake-up per line would cost as much as the request being logged. Callers block when the
+/// buffer is full, so no line is dropped. Warnings and errors are flushed immediately.
+/// </summary>
+[ProviderAlias("Console")]
+internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportExternalScope
+{
+    private const int MaxPendingBytes = 1 << 20;
+    private const int MaxRetainedCharacters = 4096;
+
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(20);
+
+    private static readonly TimeSpan ShutdownFlushTimeout = TimeSpan.FromSeconds(2);
+
+    [ThreadStatic]
+    private static StringWriter? _line;
+
+    private readonly ConsoleFormatter _formatter;
+    private readonly Stream _output;
+    private readonly Thread _thread;
+    private readonly object _lock = new();
+    private ArrayBufferWriter<byte> _pending = new();
+    private ArrayBufferWriter<byte> _spare = new();
+    private IExternalScopeProvider? _scopes;
+    private bool _isUrgent;
+    private bool _isDisposed;
+
+    /// <summary>The caller retains ownership of <paramref name="output"/>.</summary>
+    public BatchingConsoleLoggerProvider(ConsoleFormatter formatter, Stream output)
+    {
+        _formatter = formatter;
+        _output = output;
+        _thread = new Thread(WriteBatches) { IsBackground = true, Name = "Console log" };
+        _thread.Start();
+    }
+
+    public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
+
+    public void SetScopeProvider(IExternalScopeProvider scopeProvider) => _scopes = scopeProvider;
+
+    /// <summary>Flushes pending lines, with a timeout so that a stalled reader cannot block process exit. Lines logged afterward are lost.</summary>
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+            Monitor.PulseAll(_lock);
+        }
+
+        _thread.Join(ShutdownFlushTimeout);
+    }
+
+    private void Add<TState>(in LogEntry<TState> entry)
+    {
+        var line = _line ??= new StringWriter();
+        var text = line.GetStringBuilder();
+        _formatter.Write(entry, _scopes, line);
+        lock (_lock)
+        {
+            while (_pending.WrittenCount >= MaxPendingBytes && !_isDisposed)
+            {
+                Monitor.Wait(_lock);
+            }
+
+            var isFirst = _pending.WrittenCount == 0;
+            Encoding.UTF8.GetBytes(text.ToString(), _pending);
+            _isUrgent |= entry.LogLevel > LogLevel.Information || _pending.WrittenCount >= MaxPendingBytes;
+            if (isFirst || _isUrgent)
+            {
+                Monitor.PulseAll(_lock);
+            }
+        }
+
+        text.Clear();
+        if (text.Capacity > MaxRetainedCharacters)
+        {
+            _line = null;
+        }
+    }
+
+    private void WriteBatches()
+    {
+        while (TakeBatch() is { } batch)
+        {
+            try
+            {
+                _output.Write(batch.WrittenSpan);
+                _output.Flush();
+            }
+            catch (IOException)
+            {
+                // A closed log stream must not stop the server.
+            }
+
+            batch.ResetWrittenCount();
+        }
+    }
+
+    /// <summary>Waits for a line, then briefly for more. Returns null once disposed and drained.</summary>
+    private ArrayBufferWriter<byte>? TakeBatch()
+    {
+        lock (_lock)
+        {
+            while (_pending.WrittenCount == 0 && !_isDisposed)
+            {
+                Monitor.Wait(_lock);
+            }
+
+            if (!_isUrgent && !_isDisposed)
+            {
+                Monitor.Wait(_lock, BatchDelay);
+            }
+
+            if (_pending.WrittenCount == 0)
+            {
+                return null;
+            }
+
+            _isUrgent = false;
+            (_pending, _spare) = (_spare, _pending);
+            Monitor.PulseAll(_lock);
+            return _spare;
+        }
+    }
+
+    private sealed class Logger(BatchingConsoleLoggerProvider lines, string category) : ILogger
+    {
+        public bool IsEnabled(LogLevel logLevel) => logLevel != LogLevel.None;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull
+            => lines._scopes?.Push(state);
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            => lines.Add(new LogEntry<TState>(logLevel, category, eventId, state, exception, formatter));
+    }
+}

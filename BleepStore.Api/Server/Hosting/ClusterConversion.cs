@@ -1,0 +1,196 @@
+using System.Collections.Immutable;
+using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Maintenance.Migration;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.RootKeys;
+using BleepStore.Cluster;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
+using BleepStore.Metadata.Sqlite;
+using BleepStore.Storage;
+using BleepStore.Storage.Local;
+using BlobWriter = BleepStore.Api.Rules.Content.BlobWriter;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>
+/// Converts a standalone store into a one-node cluster: copies its rows to the cluster metadata and moves packed blobs into individual files. A
+/// conversion that is interrupted before the old database is renamed restarts from the beginning.
+/// </summary>
+internal sealed class ClusterConversion : IAsyncDisposable
+{
+    private const string FormerSuffix = ".before-cluster";
+    private const int OwnersPerPage = 400;
+    private const int MaxConcurrentBlobs = 32;
+
+    private readonly string _database;
+    private readonly string _markerPath;
+    private readonly SqliteMetadataStore _store;
+    private readonly List<StoredBlob> _packed = [];
+    private bool _isDisposed;
+
+    private ClusterConversion(string database, string markerPath)
+    {
+        (_database, _markerPath) = (database, markerPath);
+        _store = new SqliteMetadataStore(new SqliteMetadataOptions { Path = Path.GetDirectoryName(database)!, FileName = Path.GetFileName(database) });
+    }
+
+    /// <summary>The store ID, which the cluster inherits.</summary>
+    public string StoreId => _store.StoreId;
+
+    /// <summary>Starts the conversion. Call before the node joins. Returns null if there is no standalone store to convert.</summary>
+    /// <exception cref="StartException">The cluster has other peers.</exception>
+    public static ClusterConversion? Begin(ClusterSettings cluster, MetadataOptions options, bool isGateway)
+    {
+        var (database, markerPath) = (Path.GetFullPath(options.SqlitePath), Path.Join(cluster.Directory, "taking-over"));
+        if (!File.Exists(database))
+        {
+            if (File.Exists(markerPath))
+            {
+                File.Delete(markerPath);
+            }
+
+            return null;
+        }
+
+        var etcd = Path.Join(cluster.Directory, "etcd");
+        if ((Directory.Exists(etcd) || !ClusterNode.IsNew(cluster)) && !File.Exists(markerPath))
+        {
+            // The cluster already has a store, so this database is a leftover.
+            return null;
+        }
+
+        // Earlier releases wrote an empty marker and, with a gateway, left it in place after the cluster had started serving.
+        if (isGateway && new FileInfo(markerPath) is { Exists: true, Length: 0 })
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"This node has both a standalone database and cluster metadata. If the cluster has served requests, move {database} elsewhere. "
+                + $"Otherwise, move {cluster.Directory} elsewhere to repeat the conversion.");
+        }
+
+        if (!cluster.Others.IsEmpty)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"This node has a standalone store at {database}. To convert it, list only this node in cluster.peers, start it, then add the other nodes. To join without it, move the database elsewhere.");
+        }
+
+        Directory.CreateDirectory(cluster.Directory);
+        File.WriteAllText(markerPath, "Conversion to a cluster is in progress.\n");
+        if (Directory.Exists(etcd))
+        {
+            Directory.Delete(etcd, recursive: true);
+        }
+
+        if (Directory.Exists(cluster.ReplicaDirectory))
+        {
+            Directory.Delete(cluster.ReplicaDirectory, recursive: true);
+        }
+
+        return new ClusterConversion(database, markerPath);
+    }
+
+    /// <summary>Copies all rows, and the boot records needed to find orphaned blobs.</summary>
+    /// <param name="metadata">The cluster metadata store.</param>
+    /// <param name="options">Locates the standalone store's root key.</param>
+    /// <param name="environment">Provides the cluster's root key.</param>
+    public async Task CopyRowsAsync(IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        await ImportState.RequireCompleteAsync(_store, cancellationToken);
+        await ImportState.RequireCompleteAsync(_store, cancellationToken);
+        var wrapped = await _store.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
+        var newKey = RootKeyFile.Open(options.RootKeyPath, environment.Variables.GetValueOrDefault(RootKeyFile.EnvironmentVariable), mayCreate: false);
+        var oldKey = wrapped is [var credential] && !newKey.IsWrappedByCurrentKey(credential.WrappedSecret.Span) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : newKey;
+        var rows = new RowRestorer(metadata, TimeProvider.System);
+        await foreach (var row in SnapshotRows.ReadAsync(_store, cancellationToken))
+        {
+            await rows.AddAsync(RowRewrapping.Rewrap(row, oldKey, newKey), cancellationToken);
+        }
+
+        await rows.FlushAsync(cancellationToken);
+        foreach (var boot in (await _store.ListBootsAsync(node: 0, cancellationToken)).OrderBy(boot => boot.Boot))
+        {
+            await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = 0, RootHighestBoot = boot.Boot - 1 }, cancellationToken);
+            if (boot.Swept)
+            {
+                await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = 0, Boot = boot.Boot }, cancellationToken);
+            }
+            else
+            {
+                await (await NodeBoot.ReadAsync(_store, boot.Node, boot.Boot, cancellationToken)).SaveAsync(metadata, environment.Time.GetUtcNow(), cancellationToken);
+            }
+        }
+
+        var ledger = await _store.FindPropertyAsync(OwnershipLedger.Property, cancellationToken);
+        var present = await metadata.FindPropertyAsync(OwnershipLedger.Property, cancellationToken);
+        await metadata.ExecuteAsync(
+            new UpdateProperty { Time = environment.Time.GetUtcNow(), Name = OwnershipLedger.Property, Expected = present, Value = ledger }, cancellationToken);
+    }
+
+    /// <summary>Copies each packed blob to its own file.</summary>
+    private async Task UnpackAsync(IMetadataStore metadata, LocalObjectStorage storage, CancellationToken cancellationToken)
+    {
+        var owned = new OwnedSegments(metadata);
+        for (UInt128? after = null; await metadata.ListBlobOwnersAsync(after, OwnersPerPage, cancellationToken) is { IsEmpty: false } owners; after = owners[^1].BlobId)
+        {
+            var packed = new List<StoredBlob>();
+            foreach (var owner in owners)
+            {
+                if (await owned.FindAsync(owner, cancellationToken) is { Segment: { Kind: SegmentKind.Blob, Locator.Length: > 0 } segment })
+                {
+                    packed.Add(BlobWriter.ToBlob(segment));
+                }
+            }
+
+            var locations = new BlobPlace[packed.Count];
+            await Parallel.ForAsync(0, locations.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken }, async (index, token) =>
+            {
+                var blob = packed[index];
+                if (await storage.FindLengthAsync(blob.Id, token) is null)
+                {
+                    await using var content = await storage.OpenAsync(blob, 0, blob.Length, token) ?? throw new BlobCorruptException(blob.Id, "the blob is missing", isAbsent: true);
+                    await storage.WriteAsync(new BlobAddress("", "", blob.Id), content, blob.Length, token);
+                }
+
+                locations[index] = new BlobPlace(blob.Id.Value, storage.Name, Locator: "", blob.StoredLength);
+            });
+            if (locations.Length > 0)
+            {
+                await metadata.ExecuteAsync(new MoveBlobs { Time = TimeProvider.System.GetUtcNow(), Places = [.. locations] }, cancellationToken);
+                _packed.AddRange(packed);
+            }
+        }
+    }
+
+    /// <summary>Renames the old database and frees the space used by packs.</summary>
+    public async Task FinishAsync(IMetadataStore metadata, IObjectStorage storage, CancellationToken cancellationToken)
+    {
+        if (storage is LocalObjectStorage local)
+        {
+            await UnpackAsync(metadata, local, cancellationToken);
+        }
+
+        await DisposeAsync();
+        File.Move(_database, _database + FormerSuffix);
+        File.Delete(_markerPath);
+        foreach (var blob in _packed)
+        {
+            await storage.DeleteAsync(blob, cancellationToken);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        if (!Interlocked.Exchange(ref _isDisposed, true))
+        {
+            await _store.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,95 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>A restore target for any engine and backend. An unswept boot record with a reserved node ID marks the restore as in progress.</summary>
+internal sealed class MarkedRestoreTarget : RestoreTarget
+{
+    private const uint RestoreMarkerNode = uint.MaxValue;
+
+    private readonly uint _markerBoot;
+
+    private MarkedRestoreTarget(IMetadataStore metadata, IObjectStorage storage, uint mark)
+        : base(metadata, storage) => _markerBoot = mark;
+
+    /// <summary>Claims the target, which must be empty.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the restore target, or disposed in the catch block.")]
+    public static async Task<RestoreTarget> AcquireAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)
+    {
+        if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
+        {
+            throw new StartException(ExitCodes.Usage, "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend.");
+        }
+
+        if (options.Cluster is not null)
+        {
+            throw new StartException(ExitCodes.Usage, "Cannot restore directly into a cluster. Restore to a standalone server, then copy its buckets with bleepstore import.");
+        }
+
+        // Check the storage first. Otherwise a rejected restore would leave an empty database that has the store ID of the existing data.
+        await RequireEmptyStorageAsync(options.Storage, environment, cancellationToken);
+        var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
+        StorageFactory? place = null;
+        try
+        {
+            await RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
+            if (metadata.StoreId != storeId || !(await metadata.ListBootsAsync(node: 0, cancellationToken)).IsEmpty
+                || !(await metadata.ListAccountsAsync(after: null, limit: 1, cancellationToken)).IsEmpty)
+            {
+                throw new StartException(
+                    ExitCodes.StoreUnavailable, $"A store already exists at {options.Metadata.Location}. Restore to an empty location, or remove the existing store.");
+            }
+
+            var mark = await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, RootHighestBoot = 0 }, cancellationToken);
+            place = await StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken);
+            await place.ClaimAsync(storeId, await BeginBootAsync(metadata, highestBoot, cancellationToken), cancellationToken);
+            return new MarkedRestoreTarget(metadata, place.Open(), mark);
+        }
+        catch
+        {
+            await (place?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await metadata.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Verifies that the metadata is not partially restored.</summary>
+    /// <exception cref="StartException">A restore is running or was interrupted.</exception>
+    public static async Task RequireRestoredAsync(IMetadataStore metadata, string name, CancellationToken cancellationToken)
+    {
+        if ((await metadata.ListBootsAsync(RestoreMarkerNode, cancellationToken)).Any(mark => !mark.Swept))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The restore to {name} is incomplete. If it is no longer running, remove the partial metadata and object data, then run bleepstore restore again.");
+        }
+    }
+
+    /// <inheritdoc/>
+    public override async Task FinishAsync()
+        => await Metadata.ExecuteAsync(new MarkBootSwept { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, Boot = _markerBoot }, CancellationToken.None);
+
+    private static async Task RequireEmptyStorageAsync(StorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (options.Backend == StorageBackend.Local)
+        {
+            LocalRestoreTarget.RequireEmpty(options.Location);
+            return;
+        }
+
+        await using var place = await StorageFactory.AcquireAsync(options, environment, cancellationToken);
+        await using var storage = place.Open();
+        if (place.StoreId is not null || await storage.ListAsync(cancellationToken).AnyAsync(cancellationToken))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"{place.Name} is not empty: it contains a store or an interrupted restore. Configure empty metadata and storage locations.");
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Cluster;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Cosmos;
+using BleepStore.Metadata.DynamoDb;
+using BleepStore.Metadata.Etcd;
+using BleepStore.Metadata.Firestore;
+using BleepStore.Metadata.Local;
+using BleepStore.Metadata.Memory;
+using BleepStore.Metadata.Postgres;
+using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Sqlite;
+using BleepStore.Storage.FileSystem;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>Opens the configured metadata store.</summary>
+internal static class MetadataStoreFactory
+{
+    private const string DefaultRegion = "us-east-1";
+
+    // The database may still be starting, and cluster nodes must wait for a quorum.
+    private static readonly RowStoreRetryPolicy StartupRetries = new(TimeProvider.System, TimeSpan.FromSeconds(15));
+    private static readonly TimeSpan QuorumTimeout = TimeSpan.FromMinutes(5);
+    private static readonly RowStoreRetryPolicy QuorumRetries = new(TimeProvider.System, QuorumTimeout);
+
+    /// <summary>Connects to the store and initializes it if it is new.</summary>
+    /// <param name="environment">Provides cloud credentials.</param>
+    /// <param name="isReadOnly">Opens the store read-only if the engine supports it.</param>
+    /// <param name="newStoreId">The ID for a new store, or null to generate one.</param>
+    /// <param name="node">The local cluster node. Null for CLI commands.</param>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the store.")]
+    public static async ValueTask<IMetadataStore> OpenAsync(
+        MetadataOptions options, HostEnvironmentValues environment, bool isReadOnly, CancellationToken cancellationToken, string? newStoreId = null, ClusterNode? node = null) => options.Engine switch
+        {
+            MetadataEngine.Sqlite => OpenSqlite(options, environment, isReadOnly, newStoreId),
+            MetadataEngine.Memory => new MemoryMetadataStore(),
+            _ => await SharedMetadataStore.OpenAsync(
+                await (options.Etcd.Cluster is null ? StartupRetries : QuorumRetries).ReadAsync(token => OpenRowsAsync(options, environment, node, token), cancellationToken),
+                new SharedStoreOptions { NewStoreId = newStoreId, IsReadOnly = isReadOnly, OpenTimeout = options.Etcd.Cluster is null ? null : QuorumTimeout },
+                environment.CrashPoints.Hit,
+                ProcessFatalErrors.Instance.End,
+                cancellationToken),
+        };
+
+    // Separate methods ensure that only the selected engine's client assembly is loaded.
+    private static ValueTask<IRowStore> OpenRowsAsync(
+        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, CancellationToken cancellationToken) => options.Engine switch
+        {
+            MetadataEngine.Local => OpenLocalAsync(options),
+            MetadataEngine.Postgres => OpenPostgresAsync(options.Postgres, cancellationToken),
+            MetadataEngine.DynamoDb => OpenDynamoDbAsync(options.DynamoDb, environment, cancellationToken),
+            MetadataEngine.Firestore => OpenFirestoreAsync(options.Firestore, environment),
+            MetadataEngine.Cosmos => OpenCosmosAsync(options.Cosmos, cancellationToken),
+            MetadataEngine.Etcd => OpenEtcdAsync(options.Etcd, environment.Time, node, cancellationToken),
+            _ => throw new ArgumentOutOfRangeException(nameof(options), options.Engine, "Unsupported metadata engine."),
+        };
+
+    private static SqliteMetadataStore OpenSqlite(MetadataOptions options, HostEnvironmentValues environment, bool isReadOnly, string? newStoreId) => new(
+        new SqliteMetadataOptions
+        {
+            Path = Path.GetDirectoryName(Path.GetFullPath(options.SqlitePath)) ?? "/",
+            FileName = Path.GetFileName(options.SqlitePath),
+            IsReadOnly = isReadOnly,
+            NewStoreId = newStoreId,
+            ReserveBytes = environment.MetadataReserveBytes,
+        },
+        environment.CrashPoints.Hit,
+        ProcessFatalErrors.Instance.End);
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns its rows.")]
+    private static ValueTask<IRowStore> OpenLocalAsync(MetadataOptions options) => ValueTask.FromResult<IRowStore>(new LocalRowStore(options.LocalRoot, ProcessFatalErrors.Instance.End));
+
+    private static async ValueTask<IRowStore> OpenPostgresAsync(PostgresOptions options, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await PostgresRowStore.OpenAsync(options.ConnectionString!, options.Schema, cancellationToken);
+        }
+        catch (ArgumentException e)
+        {
+            throw new StartException(ExitCodes.Usage, $"metadata.postgres.connection_string is invalid: {e.Message}", e);
+        }
+    }
+
+    private static async ValueTask<IRowStore> OpenDynamoDbAsync(DynamoDbOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var access = S3Access.Read(options.EndpointUrl, options.Region, environment.Variables, service: "DYNAMODB");
+        return await DynamoRowStore.OpenAsync(new DynamoOptions(options.Table, access.Region ?? DefaultRegion, access.EndpointUrl, access.GetCredentials("DynamoDB")), cancellationToken);
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns its rows.")]
+    private static ValueTask<IRowStore> OpenFirestoreAsync(FirestoreMetadataOptions options, HostEnvironmentValues environment)
+    {
+        RequireDynamicCode("firestore");
+        var emulator = environment.Variables.GetValueOrDefault(FirestoreMetadataOptions.EmulatorVariable);
+        var credentials = GcpStorageOptions.FindCredentialsFile(options.CredentialsFile, isGoogle: string.IsNullOrEmpty(emulator), environment.Variables);
+        if (credentials is null && string.IsNullOrEmpty(emulator))
+        {
+            throw new StartException(ExitCodes.Usage, "No Firestore credentials found. Set metadata.firestore.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
+        }
+
+        return ValueTask.FromResult<IRowStore>(new FirestoreRowStore(
+            new FirestoreOptions(options.Project!, options.Database, options.Collection, credentials, string.IsNullOrEmpty(emulator) ? null : emulator)));
+    }
+
+    private static async ValueTask<IRowStore> OpenCosmosAsync(CosmosDbOptions options, CancellationToken cancellationToken)
+    {
+        RequireDynamicCode("cosmos");
+        try
+        {
+            return await CosmosRowStore.OpenAsync(new CosmosOptions(options.ConnectionString!, options.Database, options.Container), cancellationToken);
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException)
+        {
+            throw new StartException(ExitCodes.Usage, "metadata.cosmos.connection_string is invalid. Expected AccountEndpoint=…;AccountKey=…", e);
+        }
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns its rows.")]
+    private static async ValueTask<IRowStore> OpenEtcdAsync(EtcdMetadataOptions options, TimeProvider time, ClusterNode? node, CancellationToken cancellationToken)
+        => node?.OpenRows(time)
+            ?? (options.Cluster is { } cluster
+                ? ClusterNode.OpenRowsForCommand(cluster, time)
+                : await EtcdRowStore.OpenAsync(options.External!, time, cancellationToken));
+
+    // The Firestore and Cosmos DB SDKs require dynamic code. Native AOT trims the code that follows this check.
+    private static void RequireDynamicCode(string engine)
+    {
+        if (!RuntimeFeature.IsDynamicCodeSupported)
+        {
+            throw new StartException(ExitCodes.Usage, $"metadata.engine {engine} is not available in the native binary. Use the .NET tool or the container image.");
+        }
+    }
+}

@@ -1,0 +1,18 @@
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Metadata;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>Selects whether a read may use the local metadata replica, based on <c>x-bleepstore-consistency</c> or the cluster default.</summary>
+internal sealed class ReadConsistencySelector(BleepStoreOptions options)
+{
+    private const string Header = "x-bleepstore-consistency";
+
+    public void Apply(HttpContext context)
+    {
+        if (options.Cluster is { } cluster && (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method)))
+        {
+            ReadConsistency.IsLocal = context.Request.Headers[Header] is [{ Length: > 0 } requested] ? requested.Equals("local", StringComparison.OrdinalIgnoreCase) : cluster.ReadsLocally;
+        }
+    }
+}

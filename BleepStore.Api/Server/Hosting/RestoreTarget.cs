@@ -1,0 +1,60 @@
+using System.Security.Cryptography;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Storage;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>The empty store that a backup is restored into. A server cannot open it until the restore completes.</summary>
+internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage storage) : IAsyncDisposable
+{
+    // Stores restored from the same snapshot may share a backup repository, so each advances its boot number by a random amount to keep blob IDs
+    // unique.
+    private const int MinBootIncrement = 1 << 10;
+    private const int MaxBootIncrement = 1 << 20;
+
+    public IMetadataStore Metadata => metadata;
+
+    public IObjectStorage Storage => storage;
+
+    /// <summary>Claims the configured metadata and storage locations.</summary>
+    /// <param name="environment">Provides cloud credentials.</param>
+    /// <param name="storeId">The ID of the backed-up store.</param>
+    /// <param name="highestBoot">The highest known boot number of the backed-up store.</param>
+    /// <exception cref="StartException">The target is not empty or not writable.</exception>
+    public static async Task<RestoreTarget> OpenAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return options is { Metadata.Engine: MetadataEngine.Sqlite, Storage.Backend: StorageBackend.Local }
+                ? await LocalRestoreTarget.AcquireAsync(options, storeId, highestBoot, cancellationToken)
+                : await MarkedRestoreTarget.AcquireAsync(options, environment, storeId, highestBoot, cancellationToken);
+        }
+        catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"Cannot open the restore target. {e.Message}", e);
+        }
+    }
+
+    /// <summary>Marks the restore as complete so that a server can open the store.</summary>
+    public abstract Task FinishAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await Storage.DisposeAsync();
+        await Metadata.DisposeAsync();
+    }
+
+    /// <summary>Starts a boot with a new, randomized number. It owns no blobs, because restored blobs keep their IDs.</summary>
+    protected static async Task<uint> BeginBootAsync(IMetadataStore metadata, uint highestBoot, CancellationToken cancellationToken)
+    {
+        var advancedBoot = highestBoot + (uint)RandomNumberGenerator.GetInt32(MinBootIncrement, MaxBootIncrement);
+        var now = TimeProvider.System.GetUtcNow();
+        var boot = await metadata.ExecuteAsync(new StartBoot { Time = now, Node = 0, RootHighestBoot = advancedBoot }, cancellationToken);
+        await metadata.ExecuteAsync(new MarkBootSwept { Time = now, Node = 0, Boot = boot }, cancellationToken);
+        return boot;
+    }
+}

@@ -1,0 +1,198 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Storage;
+using BleepStore.Storage.Aws;
+using BleepStore.Storage.Azure;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Gateways;
+using BleepStore.Storage.Gcp;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Local.Packs;
+using BleepStore.Storage.Memory;
+using BleepStore.Storage.Sqlite;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>Opens a storage backend in steps: lock it and read its identity, record a boot, and then create the <see cref="IObjectStorage"/>.</summary>
+[SuppressMessage("Reliability", "CA2000", Justification = "The caller disposes the result, which owns the root or client.")]
+internal abstract class StorageFactory : IAsyncDisposable
+{
+    /// <summary>The location to show in messages.</summary>
+    public virtual string Name => "memory";
+
+    /// <summary>The id of the store that owns the storage; null if the storage is new.</summary>
+    public virtual string? StoreId => null;
+
+    /// <summary>The highest boot that may have written to the storage.</summary>
+    public virtual uint HighestBoot => 0;
+
+    /// <summary>Null for in-memory storage.</summary>
+    public virtual IOwnerFile? OwnerFile => null;
+
+    /// <summary>Acquires the configured storage for a server.</summary>
+    public static async ValueTask<StorageFactory> AcquireAsync(StorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+        => options.Backend switch
+        {
+            StorageBackend.Local => new Local(
+                StorageRoot.Open(new PhysicalFileSystem(), options.LocalRoot), environment, new PackOptions { Threshold = (int)options.LocalPackThreshold }),
+            StorageBackend.Memory => new Memory(options.MemoryMaxSize),
+            _ => await AcquireGatewayAsync(options, mayWrite: true, environment, cancellationToken),
+        };
+
+    /// <summary>Acquires the configured storage for an offline command or a read-only server.</summary>
+    /// <param name="mayRepair">False to leave the storage unchanged.</param>
+    public static async ValueTask<StorageFactory> AcquireForCheckAsync(
+        StorageOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (options.Backend != StorageBackend.Local)
+        {
+            return await AcquireGatewayAsync(options, mayRepair, environment, cancellationToken);
+        }
+
+        var root = mayRepair
+            ? StorageRoot.Open(new PhysicalFileSystem(), options.LocalRoot)
+            : StorageRoot.Inspect(new PhysicalFileSystem(), options.LocalRoot);
+        // Pack compaction is off so that only explicit repairs write.
+        return new Local(root, environment, PackOptions.Off);
+    }
+
+    /// <summary>Durably records that a boot of the store may write to the storage.</summary>
+    public virtual ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
+
+    /// <summary>Creates the storage, which takes ownership of the lock or client.</summary>
+    public abstract IObjectStorage Open();
+
+    /// <summary>Releases the lock or client unless <see cref="Open"/> was called.</summary>
+    public abstract ValueTask DisposeAsync();
+
+    // Each provider has its own method so that its SDK is loaded only when used.
+    private static async ValueTask<StorageFactory> AcquireGatewayAsync(
+        StorageOptions options, bool mayWrite, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var storage = options.Backend switch
+        {
+            StorageBackend.Sqlite => await OpenSqliteAsync(options.SqlitePath, mayWrite, environment, cancellationToken),
+            StorageBackend.Aws => await OpenAwsAsync(options.Aws, environment, cancellationToken),
+            StorageBackend.Azure => await OpenAzureAsync(options.Azure, environment, cancellationToken),
+            StorageBackend.Gcp => await OpenGcpAsync(options.Gcp, environment, cancellationToken),
+            _ => throw new ArgumentOutOfRangeException(nameof(options), options.Backend, "Unknown storage backend."),
+        };
+        return new Gateway(storage, options.Location);
+    }
+
+    private static ValueTask<GatewayObjectStorage> OpenSqliteAsync(
+        string path, bool mayWrite, HostEnvironmentValues environment, CancellationToken cancellationToken)
+        => SqliteObjectStorage.OpenAsync(path, mayWrite, environment.Time, cancellationToken);
+
+    private static ValueTask<GatewayObjectStorage> OpenAwsAsync(AwsStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var access = options.AccessKeyId is null
+            ? S3Access.Read(options.EndpointUrl, options.Region, environment.Variables)
+            : new S3Access(options.EndpointUrl, options.Region, options.AccessKeyId, options.SecretAccessKey, SessionToken: null);
+        // The gateway applies its own timeouts and retries.
+        var client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, options.UsePathStyle);
+        return S3ObjectStorage.OpenAsync(client, options.Bucket!, options.Prefix, environment.Time, cancellationToken, options.Naming);
+    }
+
+    private static async ValueTask<GatewayObjectStorage> OpenAzureAsync(
+        AzureStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var connection = options.FindConnectionString(environment.Variables)
+            ?? throw new StartException(
+                ExitCodes.Usage,
+                "No Azure credentials found. Set storage.azure.connection_string, AZURE_STORAGE_CONNECTION_STRING, or AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.");
+        try
+        {
+            return await AzureObjectStorage.OpenAsync(connection, options.Container!, options.Prefix, environment.Time, cancellationToken, options.Naming);
+        }
+        catch (FormatException e)
+        {
+            throw new StartException(ExitCodes.Usage, $"Invalid Azure connection string: {e.Message}", e);
+        }
+    }
+
+    private static ValueTask<GatewayObjectStorage> OpenGcpAsync(GcpStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        // Google's SDK requires dynamic code. This check lets Native AOT trim the rest of the method.
+        if (!RuntimeFeature.IsDynamicCodeSupported)
+        {
+            throw new StartException(ExitCodes.Usage, "storage.backend gcp is not available in the native binary: use the tool or the container image.");
+        }
+
+        var credentials = options.FindCredentialsFile(environment.Variables);
+        return credentials is not null || options.EndpointUrl is not null
+            ? GcsObjectStorage.OpenAsync(credentials, options.EndpointUrl, options.Bucket!, options.Prefix, environment.Time, cancellationToken, options.Naming)
+            : throw new StartException(
+                ExitCodes.Usage, "No Google Cloud Storage credentials found. Set storage.gcp.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
+    }
+
+    private sealed class Local(StorageRoot root, HostEnvironmentValues environment, PackOptions packs) : StorageFactory
+    {
+        private bool _isOpened;
+
+        public override string Name => root.Path;
+
+        public override string? StoreId => root.StoreId;
+
+        public override uint HighestBoot => root.HighestBoot;
+
+        public override IOwnerFile OwnerFile => new LocalOwnerFile(root);
+
+        public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken)
+        {
+            root.Claim(storeId, boot);
+            return ValueTask.CompletedTask;
+        }
+
+        public override IObjectStorage Open()
+        {
+            var storage = new LocalObjectStorage(root, environment.CrashPoints, packs, environment.Time);
+            _isOpened = true;
+            return storage;
+        }
+
+        public override ValueTask DisposeAsync()
+        {
+            if (!_isOpened)
+            {
+                root.Dispose();
+            }
+
+            return ValueTask.CompletedTask;
+        }
+    }
+
+    private sealed class Memory(long? maxSize) : StorageFactory
+    {
+        public override IObjectStorage Open() => new MemoryObjectStorage(maxSize);
+
+        public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+
+    private sealed class Gateway(GatewayObjectStorage storage, string name) : StorageFactory
+    {
+        private bool _isOpened;
+
+        public override string Name => name;
+
+        public override string? StoreId => storage.StoreId;
+
+        public override uint HighestBoot => storage.HighestBoot;
+
+        public override IOwnerFile OwnerFile => storage.OwnerFile;
+
+        public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken)
+            => storage.ClaimAsync(storeId, boot, cancellationToken);
+
+        public override IObjectStorage Open()
+        {
+            _isOpened = true;
+            return storage;
+        }
+
+        public override ValueTask DisposeAsync() => _isOpened ? ValueTask.CompletedTask : storage.DisposeAsync();
+    }
+}

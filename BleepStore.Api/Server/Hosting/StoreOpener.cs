@@ -1,0 +1,334 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Api.Authentication.Identities;
+using BleepStore.Api.Authentication.Signatures;
+using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Migration;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Rules.Encryption;
+using BleepStore.Api.Server.Accounts;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.RootKeys;
+using BleepStore.Cluster;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>
+/// Opens a store: locks the metadata and storage, verifies that they belong together, starts a boot, and seeds accounts and buckets. Every start
+/// performs crash recovery.
+/// </summary>
+internal static class StoreOpener
+{
+    /// <summary>The node number in every blob id. Servers are distinguished by their boot numbers.</summary>
+    public const uint Node = 0;
+
+    // Stands in for the boot of a process that writes no blobs.
+    private static readonly NodeBoot NoBoot = new(Node, uint.MaxValue);
+
+    /// <summary>Opens the store for serving.</summary>
+    /// <exception cref="StartException">The store cannot be opened.</exception>
+    public static async Task<OpenedStore> OpenAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return options.Server.IsReadOnly
+                ? await OpenReadOnlyAsync(options, environment, cancellationToken)
+                : await OpenPartsAsync(options, environment, cancellationToken);
+        }
+        catch (Exception e) when (IsExpected(e))
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}", e);
+        }
+    }
+
+    /// <summary>Opens a stopped store for an offline command, without starting a boot or seeding.</summary>
+    /// <param name="mayRepair">True to allow writes; false to change nothing except the lock files.</param>
+    /// <exception cref="StartException">The store cannot be opened.</exception>
+    public static async Task<StoreUnderCheck> OpenForCheckAsync(
+        BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        RequireExisting(options);
+        try
+        {
+            return await OpenPartsForCheckAsync(options, mayRepair, environment, cancellationToken);
+        }
+        catch (Exception e) when (IsExpected(e))
+        {
+            var advice = e is StoreLockedException or MetadataUnavailableException { InnerException: IOException }
+                ? " To check a running server, use POST /admin/fsck or POST /admin/scrub on its admin port."
+                : "";
+            throw new StartException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}{advice}", e);
+        }
+    }
+
+    /// <summary>Makes the metadata of a stopped store the owner of its storage.</summary>
+    /// <exception cref="StartException">The store cannot be opened or claimed.</exception>
+    public static async Task<StorageOwnership> ClaimAsync(
+        BleepStoreOptions options, bool acceptEmptyStorage, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        RequireStandalone(options, "--offline");
+        RequireExisting(options, mayLackStorage: acceptEmptyStorage);
+        try
+        {
+            await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken);
+            await RequireCompleteAsync(metadata, options, cancellationToken);
+            var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = acceptEmptyStorage };
+            await using var place = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
+            if (place.StoreId is null)
+            {
+                await BeginBootAsync(metadata, place, metadata.StoreId, joins: false, environment.Time, cancellationToken);
+            }
+
+            return await ownership.ClaimAsync(cancellationToken) ? ownership : throw new IOException(ownership.Mismatch);
+        }
+        catch (Exception e) when (IsExpected(e))
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"Failed to claim the storage. {e.Message}", e);
+        }
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
+    private static async Task<StoreUnderCheck> OpenPartsForCheckAsync(
+        BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: !mayRepair, cancellationToken);
+        try
+        {
+            await RequireCompleteAsync(metadata, options, cancellationToken);
+            var pairing = new StoragePairing(options, metadata, environment) { IsReadOnly = true };
+            await using var place = await pairing.OpenAsync(
+                () => StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair, environment, cancellationToken), cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
+            await ownership.VerifyAsync(cancellationToken);
+            return new StoreUnderCheck(metadata, place.Open(), NoBoot, ownership);
+        }
+        catch
+        {
+            await metadata.DisposeAsync();
+            throw;
+        }
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
+    private static async Task<OpenedStore> OpenReadOnlyAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        RequireStandalone(options, "server.read_only");
+        RequireExisting(options);
+        var store = await OpenPartsForCheckAsync(options, mayRepair: false, environment, cancellationToken);
+        try
+        {
+            var rootKey = await OpenRootKeyAsync(options, environment, store.Metadata, cancellationToken);
+            return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey) { Ownership = store.Ownership };
+        }
+        catch
+        {
+            await store.DisposeAsync();
+            throw;
+        }
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
+    private static async Task<OpenedStore> OpenPartsAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        RequireRestored(options.Metadata);
+        await using var takeover = options.Cluster is null ? null : ClusterConversion.Begin(options.Cluster, options.Metadata, options.Storage.IsRemote);
+        var cluster = options.Cluster is null ? null : await JoinAsync(options.Cluster, bringsStore: takeover is not null, options.Storage, environment, cancellationToken);
+        IMetadataStore? metadata = null;
+        StorageFactory? place = null;
+        IObjectStorage? storage = null;
+        try
+        {
+            metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, takeover?.StoreId, cluster);
+            if (takeover is not null)
+            {
+                await takeover.CopyRowsAsync(metadata, options, environment, cancellationToken);
+            }
+
+            await RequireCompleteAsync(metadata, options, cancellationToken);
+            var canRefill = cluster is { HasPeers: true } && !options.Storage.IsRemote;
+            var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = canRefill, IsTakeover = takeover is not null };
+            place = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            // In-memory metadata has no lasting identity, so it adopts the storage's.
+            var storeId = metadata.IsDurable ? metadata.StoreId : place.StoreId ?? metadata.StoreId;
+            // The root key must be durable before it encrypts any row, and must never be regenerated afterward.
+            var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
+            await new AuthSettingsValidator(metadata, rootKey, options).ValidateAsync(cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
+            if (!await ownership.InitializeAsync(isNewStorage: place.StoreId is null, cancellationToken) && takeover is not null)
+            {
+                throw new StartException(ExitCodes.StoreUnavailable, $"Cannot convert the store to a cluster. Start it as a single node first. {ownership.Mismatch}");
+            }
+
+            var boot = await BeginBootAsync(metadata, place, storeId, joins: metadata.IsShared, environment.Time, cancellationToken);
+            storage = place.Open();
+            if (takeover is not null)
+            {
+                await takeover.FinishAsync(metadata, storage, cancellationToken);
+            }
+
+            if (cluster is not null && storage is LocalObjectStorage local)
+            {
+                storage = await cluster.ReplicateAsync(local, environment.Time, cancellationToken);
+            }
+
+            using (var rotation = RootKeyRotation.Of(options, environment, metadata, rootKey))
+            {
+                await rotation.FinishAsync(cancellationToken);
+            }
+
+            await new StoreSeeding(metadata, rootKey, options, environment.Time).SeedAsync(cancellationToken);
+            await RenewOwnershipAsync(ownership, cancellationToken);
+            return new OpenedStore(metadata, storage, storeId, boot, rootKey) { Cluster = cluster, Ownership = ownership };
+        }
+        catch
+        {
+            await DisposeAsync(place, storage, metadata);
+            if (cluster is not null)
+            {
+                await cluster.DisposeAsync();
+            }
+
+            throw;
+        }
+    }
+
+    private static Task<ClusterNode> JoinAsync(ClusterSettings cluster, bool bringsStore, StorageOptions storage, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (storage.Backend is StorageBackend.Memory or StorageBackend.Sqlite)
+        {
+            throw new StartException(ExitCodes.Usage, "storage.backend must be local or a provider in a cluster.");
+        }
+
+        return ClusterNode.StartAsync(
+            cluster, hasBlobs: StorageRoot.IsThere(storage.LocalRoot), bringsStore, environment.Time, line => Console.Error.WriteLine($"bleepstore: {line}"), ProcessFatalErrors.Instance.Leave, cancellationToken);
+    }
+
+    private static async ValueTask DisposeAsync(StorageFactory? place, IObjectStorage? storage, IMetadataStore? metadata)
+    {
+        if (place is not null)
+        {
+            await place.DisposeAsync();
+        }
+
+        if (storage is not null)
+        {
+            await storage.DisposeAsync();
+        }
+
+        if (metadata is not null)
+        {
+            await metadata.DisposeAsync();
+        }
+    }
+
+    // Creating a new database here would block the interrupted restore.
+    private static void RequireRestored(MetadataOptions options)
+    {
+        if (options.Engine == MetadataEngine.Sqlite && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"The restore to {Path.GetFullPath(options.SqlitePath)} is incomplete. Run 'bleepstore restore' again.");
+        }
+    }
+
+    private static async Task RequireCompleteAsync(IMetadataStore metadata, BleepStoreOptions options, CancellationToken cancellationToken)
+    {
+        await MarkedRestoreTarget.RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
+        await ImportState.RequireCompleteAsync(metadata, cancellationToken);
+    }
+
+    private static void RequireStandalone(BleepStoreOptions options, string feature)
+    {
+        if (options.Cluster is not null)
+        {
+            throw new StartException(ExitCodes.Usage, $"{feature} is not supported on a cluster node.");
+        }
+    }
+
+    // Opening a missing path for writing would create an empty store.
+    private static void RequireExisting(BleepStoreOptions options, bool mayLackStorage = false)
+    {
+        if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
+        {
+            throw new StartException(ExitCodes.Usage, "There is no store to open: data in memory does not outlive its server.");
+        }
+
+        string?[] paths = [options.Metadata.IsOnDisk ? options.Metadata.Location : null, options.Storage.IsRemote || mayLackStorage ? null : options.Storage.Location];
+        if (Array.Find(paths, path => path is not null && !Path.Exists(path)) is { } missing)
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, $"There is no store: {missing} does not exist.");
+        }
+    }
+
+    private static async Task RenewOwnershipAsync(StorageOwnership ownership, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ownership.RenewAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is StorageFullException or MetadataFullException)
+        {
+            // The previous token stays valid, and the server must start so that clients can free space.
+        }
+    }
+
+    private static async Task<RootKey> OpenRootKeyAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, CancellationToken cancellationToken)
+    {
+        var fromEnvironment = environment.Variables.GetValueOrDefault(RootKeyFile.EnvironmentVariable);
+        if (RootKeyFile.PathOf(options, environment, metadata) is null && string.IsNullOrEmpty(fromEnvironment))
+        {
+            return RootKey.Generate();
+        }
+
+        var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
+        // A store that was imported without credentials has only its store keys to identify the root key.
+        var storeKeys = wrapped.IsEmpty ? await metadata.ListStoreKeysAsync(cancellationToken) : [];
+        var rootKey = RootKeyFile.Open(options.RootKeyPath, fromEnvironment, mayCreate: wrapped.IsEmpty && storeKeys.IsEmpty && !options.Server.IsReadOnly);
+        foreach (var credential in wrapped)
+        {
+            // Detect a wrong root key before it encrypts anything.
+            _ = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
+        }
+
+        foreach (var key in storeKeys)
+        {
+            _ = rootKey.Unwrap(key.WrappedKey.Span, StoreKeys.ContextOf(key.Id));
+        }
+
+        return rootKey;
+    }
+
+    private static async Task<NodeBoot> BeginBootAsync(
+        IMetadataStore metadata, StorageFactory place, string storeId, bool joins, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        var command = new StartBoot
+        {
+            Time = now,
+            Node = Node,
+            RootHighestBoot = place.HighestBoot,
+            Server = joins ? new ServerRecord { Boot = 0, Name = Environment.MachineName, StartedAt = now, Beat = 1 } : null,
+        };
+        var boot = NodeBoot.WithRandomBase(Node, await metadata.ExecuteAsync(command, cancellationToken));
+        await boot.SaveAsync(metadata, now, cancellationToken);
+        await place.ClaimAsync(storeId, boot.Boot, cancellationToken);
+        return boot;
+    }
+
+    private static bool IsExpected(Exception e) => e
+        is MetadataFormatException
+        or RootKeyException
+        or InvalidDataException
+        or IOException
+        or UnauthorizedAccessException;
+}

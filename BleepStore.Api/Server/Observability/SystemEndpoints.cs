@@ -1,0 +1,84 @@
+using System.Collections.Frozen;
+using BleepStore.Api.Operations;
+using BleepStore.Api.Operations.OpenApi;
+using BleepStore.Api.Pipeline;
+using BleepStore.Api.Server.Observability.Metrics;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace BleepStore.Api.Server.Observability;
+
+/// <summary>
+/// Serves health, metrics, API documentation and the welcome page on the S3 listener. Only unsigned, path-style GET and HEAD requests match, so no
+/// bucket name is reserved: a signed request for <c>/docs</c> goes to the bucket with that name.
+/// </summary>
+/// <param name="metrics">The metrics endpoint, or null if metrics are disabled.</param>
+/// <param name="region">The region shown on the welcome page.</param>
+/// <param name="isBucketHost">Whether a Host header names a bucket in virtual-host style.</param>
+/// <param name="findConsole">Returns the console URL for a request, or null if the console is unavailable.</param>
+internal sealed class SystemEndpoints(
+    HealthEndpoints health, MetricsEndpoint? metrics, ApiDocumentEndpoints documents, string region, Func<string, bool> isBucketHost,
+    Func<HttpRequest, string?> findConsole)
+{
+    // These parameters identify an S3 request even if it is unsigned. For example, GET /docs?list-type=2 lists a public bucket.
+    private static readonly FrozenSet<string> S3Parameters =
+        S3Operations.All
+            .SelectMany(route => route.Definition.Query.Concat(route.Definition.OptionalQuery))
+            .Concat(KnownOperations.All.SelectMany(operation => operation.Query))
+            .Select(parameter => parameter.Split('=')[0])
+            .Concat(["AWSAccessKeyId", "Signature", "Expires", "x-id"])
+            .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Handles the request if it matches a system endpoint. Otherwise, returns false without changing it.</summary>
+    public ValueTask<bool> TryHandleAsync(HttpContext context)
+    {
+        var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.AsSpan();
+        var question = target.IndexOf('?');
+        var path = question < 0 ? target : target[..question];
+        var endpoint = path is "/" ? FindWelcome(context.Request) : FindEndpoint(path);
+        return endpoint is not null && IsSystemRequest(context.Request) ? HandleAsync(endpoint, context) : ValueTask.FromResult(false);
+    }
+
+    private static async ValueTask<bool> HandleAsync(Func<HttpContext, Task> endpoint, HttpContext context)
+    {
+        RequestTracing.Suppress();
+        context.Response.Headers.XContentTypeOptions = "nosniff";
+        await endpoint(context);
+        return true;
+    }
+
+    private Func<HttpContext, Task>? FindWelcome(HttpRequest request)
+        => WelcomePage.IsBrowserNavigation(request) ? context => ApiDocumentEndpoints.WriteWelcomeAsync(context, region, findConsole(context.Request)) : null;
+
+    private Func<HttpContext, Task>? FindEndpoint(ReadOnlySpan<char> path) => path switch
+    {
+        "/health" => health.WriteHealthAsync,
+        "/healthz" => context => DoneAsync(health.WriteLiveness, context),
+        "/readyz" => health.WriteReadinessAsync,
+        "/metrics" => metrics is null ? NotFoundAsync : metrics.WriteAsync,
+        "/openapi.json" => documents.WriteOpenApiAsync,
+        _ => documents.FindPage(path) is { } page ? context => ApiDocumentEndpoints.WritePageAsync(context, page) : null,
+    };
+
+    private bool IsSystemRequest(HttpRequest request)
+        => (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method))
+        && IsUnsigned(request)
+        && !isBucketHost(request.Headers.Host.ToString());
+
+    // A bearer token is not an S3 signature. Scrapers use it to send the admin token.
+    private static bool IsUnsigned(HttpRequest request)
+        => (request.Headers.Authorization.Count == 0 || request.Headers.Authorization.ToString().StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase))
+        && !request.Query.Keys.Any(name => S3Parameters.Contains(name) || name.StartsWith("X-Amz-", StringComparison.OrdinalIgnoreCase));
+
+    private static Task DoneAsync(Action<HttpContext> write, HttpContext context)
+    {
+        write(context);
+        return Task.CompletedTask;
+    }
+
+    private static Task NotFoundAsync(HttpContext context)
+    {
+        context.Response.StatusCode = StatusCodes.Status404NotFound;
+        context.Response.ContentLength = 0;
+        return Task.CompletedTask;
+    }
+}

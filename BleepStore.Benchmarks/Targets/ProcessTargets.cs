@@ -1,0 +1,43 @@
+using BleepStore.Benchmarks.Load;
+using BleepStore.Benchmarks.Workloads;
+
+namespace BleepStore.Benchmarks.Targets;
+
+/// <summary>Performance targets for startup time and memory use.</summary>
+internal static class ProcessTargets
+{
+    private const string Start = "start";
+    private const string Loaded = "the end of the load";
+    private const string Rest = "twelve seconds after";
+    private const string Upload = "PUT 1 GiB";
+
+    // The server checks whether it is idle every five seconds.
+    private static readonly TimeSpan RestTime = TimeSpan.FromSeconds(12);
+
+    /// <summary>Runs before all workloads.</summary>
+    public static TargetGroup First { get; } = new(
+        "start",
+        context => Task.FromResult<IReadOnlyList<IProbe>>([new StartProbe(Start, context.Servers, context.Scale)]),
+        [
+            PerformanceTarget.AtMost("Startup time", 500, new Metric(Start, "ms", result => result.Latency.P50 / 1000)),
+            PerformanceTarget.AtMost("Idle memory (stretch goal)", 50, Metric.Memory(Start)),
+        ]);
+
+    /// <summary>Runs after all workloads.</summary>
+    public static TargetGroup Last { get; } = new(
+        "memory",
+        context => Task.FromResult<IReadOnlyList<IProbe>>(
+        [
+            new MemoryProbe(Loaded, context.Servers, TimeSpan.Zero),
+            new MemoryProbe(Rest, context.Servers, context.Scale.Requests is null ? RestTime : TimeSpan.Zero),
+            context.Store(Upload, requests => new PutWorkload(requests, context.Scale.HugeBytes, keys: 1, UploadSigning.Presigned, isOnce: true), connections: 1),
+        ]),
+        [
+            PerformanceTarget.AtMost("Memory immediately after load", 150, Metric.Memory(Loaded)),
+            PerformanceTarget.AtMost("Idle memory after load", 150, Metric.Memory(Rest)),
+            PerformanceTarget.AtMost("PUT 1 GiB, memory", 30, Metric.AddedMemory(Upload)),
+        ])
+    {
+        IsOnce = true,
+    };
+}

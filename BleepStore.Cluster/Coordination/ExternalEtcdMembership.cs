@@ -1,0 +1,282 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Cluster.Log;
+using BleepStore.Cluster.Peers;
+using BleepStore.Metadata.Etcd;
+using BleepStore.Metadata.Etcd.Api;
+using BleepStore.Metadata.Shared;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace BleepStore.Cluster.Coordination;
+
+/// <summary>
+/// Stores the membership in one key of an external etcd cluster, updated by compare-and-swap. Each node also keeps its member ID on disk, so a wiped
+/// node is detected and gets a new ID.
+/// </summary>
+internal sealed class ExternalEtcdMembership : IMembership
+{
+    // Large enough for the largest commit.
+    private const int BytesPerRequest = 9 << 20;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    private readonly ClusterSettings _settings;
+    private readonly string _prefix;
+    private readonly ByteString _key;
+    private readonly Action<string> _fatal;
+    private readonly EtcdFailoverClient _etcd;
+
+    // This node's member ID, or 0 until it has joined.
+    private ulong _memberId;
+
+    /// <summary>Creates the membership. The connection opens on first use.</summary>
+    /// <param name="fatal">Called if the node is removed from the cluster.</param>
+    public ExternalEtcdMembership(ClusterSettings settings, EtcdOptions etcd, Action<string> fatal)
+    {
+        (_settings, _prefix, _fatal) = (settings, etcd.Prefix, fatal);
+        _etcd = new EtcdFailoverClient(etcd, TimeProvider.System);
+        _key = ByteString.CopyFromUtf8(_prefix + "machines");
+    }
+
+    /// <summary>Returns true if the node has never belonged to a cluster.</summary>
+    public static bool IsNew(ClusterSettings settings) => ReadMemberId(settings) == 0;
+
+    /// <summary>Retries until the node has joined.</summary>
+    /// <param name="hasBlobs">True if the node has served this store before.</param>
+    /// <param name="isConverting">True if a standalone store on this node is being converted to a cluster.</param>
+    /// <param name="logMessage">Receives the reason for waiting.</param>
+    public async Task JoinAsync(bool hasBlobs, bool isConverting, TimeProvider time, Action<string> logMessage, CancellationToken cancellationToken)
+    {
+        for (var lastLogged = ""; ; await Task.Delay(RetryDelay, time, cancellationToken))
+        {
+            try
+            {
+                if (await TryJoinAsync(hasBlobs, isConverting, logMessage, cancellationToken))
+                {
+                    _memberId = ReadMemberId(_settings);
+                    return;
+                }
+            }
+            catch (IOException e)
+            {
+                if (lastLogged != e.Message)
+                {
+                    logMessage(lastLogged = e.Message);
+                }
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>Also detects that this node was removed or replaced.</remarks>
+    public async Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var members = (await ReadAsync(cancellationToken)).Members;
+            if (_memberId != 0 && !members.IsEmpty && members.All(member => member.MemberId != _memberId))
+            {
+                _fatal(IMembership.RemovedMessage(_settings.Self));
+            }
+
+            return members.IsEmpty ? null : members;
+        }
+        catch (RowStoreException)
+        {
+            return null;
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task AddAsync(ClusterPeer peer, CancellationToken cancellationToken)
+        => ChangeAsync(members => members.Add(new ClusterMember(NewMemberId(), peer, HasStarted: false, IsLearner: true)), cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task TryPromoteAsync(ClusterMember member, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ChangeAsync(members => [.. members.Select(other => other.MemberId == member.MemberId ? other with { IsLearner = false } : other)], cancellationToken);
+        }
+        catch (RowStoreException)
+        {
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task RemoveAsync(ClusterMember member, CancellationToken cancellationToken)
+        => ChangeAsync(members => members.RemoveAll(other => other.MemberId == member.MemberId), cancellationToken);
+
+    /// <inheritdoc/>
+    /// <remarks>No node is reported as leader, because the Raft leader is in the external etcd cluster.</remarks>
+    public async Task<ClusterStatus> GetStatusAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
+    {
+        var responses = await _etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
+        var latest = responses.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
+        return new ClusterStatus(self.Id, LeaderId: null, latest?.RaftTerm ?? 0, (ulong)(latest?.Header.Revision ?? 0), [.. members.Zip(rows, Describe)]);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _etcd.Dispose();
+
+    private static ClusterNodeStatus Describe(ClusterMember member, ReplicaStatus? rows) => new(
+        member.Peer.Id,
+        member.Peer.Addr,
+        !member.HasStarted ? "expected" : rows is null ? "unreachable" : member.IsLearner ? "learner" : "follower",
+        (ulong)(rows?.Synced ?? 0),
+        rows?.Bytes ?? 0)
+    {
+        Zone = member.Peer.Zone,
+    };
+
+    private static ulong NewMemberId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
+
+    private static string MemberIdPath(ClusterSettings settings) => Path.Join(settings.Directory, "member");
+
+    private static ulong ReadMemberId(ClusterSettings settings)
+        => File.Exists(MemberIdPath(settings)) && ulong.TryParse(File.ReadAllText(MemberIdPath(settings)), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    private static void WriteMemberId(ClusterSettings settings, ulong number)
+    {
+        Directory.CreateDirectory(settings.Directory);
+        var path = MemberIdPath(settings);
+        File.WriteAllText(path + ".new", number.ToString("x", CultureInfo.InvariantCulture));
+        File.Move(path + ".new", path, overwrite: true);
+    }
+
+    private async Task<bool> TryJoinAsync(bool hasBlobs, bool isConverting, Action<string> logMessage, CancellationToken cancellationToken)
+    {
+        var (members, version) = await ReadAsync(cancellationToken);
+        var (rows, own) = (new ReplicaDirectory(_settings.ReplicaDirectory), ReadMemberId(_settings));
+        if (rows.IsRecovering)
+        {
+            return await TryRegisterAsync([], version, new ClusterMember(NewMemberId(), _settings.Self, HasStarted: true), cancellationToken);
+        }
+
+        if (isConverting && version > 0)
+        {
+            // An earlier conversion was interrupted. No other node can have joined, so it is safe to start over.
+            await (members is [var only] && only.MemberId == own
+                ? ClearAsync(cancellationToken)
+                : throw new IOException($"This node has a store of its own, but etcd already has a cluster under {_prefix}. Choose another cluster.etcd.prefix, or move the local store away."));
+            (members, version) = ([], 0);
+        }
+
+        if (version == 0)
+        {
+            await RequireSafeBootstrapAsync(rows.HasRows, hasBlobs, cancellationToken);
+            await RequireLargeRequestsAsync(cancellationToken);
+            members = [.. _settings.All.Select(static peer => new ClusterMember(NewMemberId(), peer, HasStarted: false))];
+        }
+
+        if (members.FirstOrDefault(member => member.Peer.Id == _settings.Self.Id && member.Peer.Addr != _settings.Self.Addr) is { } existing)
+        {
+            throw new IOException(IMembership.DuplicateIdMessage(existing.Peer, _settings.Self));
+        }
+
+        if (members.FirstOrDefault(member => member.Peer.Addr == _settings.Self.Addr) is not { } former)
+        {
+            if (own != 0)
+            {
+                _fatal(IMembership.RemovedMessage(_settings.Self));
+            }
+
+            throw new IOException(IMembership.NotAddedMessage(_settings.Self));
+        }
+
+        var isEmptied = former.HasStarted && former.MemberId != own;
+        if (isEmptied)
+        {
+            logMessage("This node's data directory was emptied; rejoining as a new member.");
+        }
+
+        var entry = isEmptied ? new ClusterMember(NewMemberId(), _settings.Self, HasStarted: true, IsLearner: members.Length > 1) : former with { Peer = _settings.Self, HasStarted = true };
+        return entry == former || await TryRegisterAsync(members.Remove(former), version, entry, cancellationToken);
+    }
+
+    /// <summary>Saves the member ID before listing it. An unlisted ID is harmless, but a listed node without its ID would appear wiped.</summary>
+    private Task<bool> TryRegisterAsync(ImmutableArray<ClusterMember> others, long version, ClusterMember entry, CancellationToken cancellationToken)
+    {
+        WriteMemberId(_settings, entry.MemberId);
+        return TryWriteAsync(others.Add(entry), version, cancellationToken);
+    }
+
+    private async Task RequireSafeBootstrapAsync(bool hasRows, bool hasBlobs, CancellationToken cancellationToken)
+    {
+        if (hasRows || (hasBlobs && !_settings.Others.IsEmpty))
+        {
+            throw new IOException($"etcd has no cluster under {_prefix}, but this node was a member of one. Restore etcd from a backup, or see bleepstore cluster recover.");
+        }
+
+        // Compaction applies to all of etcd, so it cannot be shared with another application.
+        var (first, after) = (ByteString.CopyFrom(0), ByteString.CopyFromUtf8(_prefix + "\uffff"));
+        foreach (var (from, to) in new[] { (first, ByteString.CopyFromUtf8(_prefix)), (after, first) })
+        {
+            if ((await _etcd.RangeAsync(new RangeRequest { Key = from, RangeEnd = to, Limit = 1 }, cancellationToken)).Kvs is [var other, ..])
+            {
+                throw new IOException($"A cluster requires a dedicated etcd, but the one at cluster.etcd.endpoints contains the unrelated key {Encoding.UTF8.GetString(other.Key.Span)}.");
+            }
+        }
+    }
+
+    private async Task RequireLargeRequestsAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _etcd.RangeAsync(new RangeRequest { Key = UnsafeByteOperations.UnsafeWrap(new byte[BytesPerRequest]), Limit = 1 }, cancellationToken);
+        }
+        catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.ResourceExhausted })
+        {
+            throw new IOException("The request size limit of the etcd at cluster.etcd.endpoints is too low. Start it with --max-request-bytes 16777216.", e);
+        }
+        catch (RowStoreException)
+        {
+            // etcd rejects an oversized request immediately, so a timeout does not indicate a low limit.
+        }
+    }
+
+    private async Task ClearAsync(CancellationToken cancellationToken)
+        => await _etcd.SendAsync(
+            (invoker, options) => new KV.KVClient(invoker).TxnAsync(
+                new TxnRequest { Success = { new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(_prefix), RangeEnd = ByteString.CopyFromUtf8(_prefix + "\uffff") } } } },
+                options),
+            isCommit: false,
+            cancellationToken);
+
+    private async Task ChangeAsync(Func<ImmutableArray<ClusterMember>, ImmutableArray<ClusterMember>> change, CancellationToken cancellationToken)
+    {
+        bool isDone;
+        do
+        {
+            var (members, version) = await ReadAsync(cancellationToken);
+            isDone = await TryWriteAsync(change(members), version, cancellationToken);
+        }
+        while (!isDone);
+    }
+
+    private async Task<(ImmutableArray<ClusterMember> Members, long Version)> ReadAsync(CancellationToken cancellationToken)
+        => (await _etcd.RangeAsync(new RangeRequest { Key = _key }, cancellationToken)).Kvs is [var list, ..]
+            ? ([.. list.Value.ToStringUtf8().Split('\n').Select(Read).OrderBy(static member => member.Peer.Id, StringComparer.Ordinal)], list.ModRevision)
+            : ([], 0);
+
+    private async Task<bool> TryWriteAsync(ImmutableArray<ClusterMember> members, long version, CancellationToken cancellationToken)
+    {
+        var request = new TxnRequest
+        {
+            Compare = { new Compare { Target = Compare.Types.CompareTarget.Mod, Key = _key, ModRevision = version } },
+            Success = { new RequestOp { RequestPut = new PutRequest { Key = _key, Value = ByteString.CopyFromUtf8(string.Join('\n', members.Select(Write))) } } },
+        };
+        return (await _etcd.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken)).Succeeded;
+    }
+
+    // 5f3a00c1 served voter a 10.0.0.1:9100
+    private static string Write(ClusterMember member)
+        => $"{member.MemberId.ToString("x", CultureInfo.InvariantCulture)} {(member.HasStarted ? "served" : "expected")} {(member.IsLearner ? "learner" : "voter")} {PeerProtocol.Write(member.Peer)}";
+
+    private static ClusterMember Read(string line)
+        => line.Split(' ', 4) is [var number, var served, var voter, var peer] && PeerProtocol.ReadPeer(peer) is { } known
+            ? new ClusterMember(ulong.Parse(number, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture), known, served == "served", voter == "learner")
+            : throw new RowStoreException(RowStoreFault.Rejected, $"The member list in etcd has an invalid line: {line}");
+}

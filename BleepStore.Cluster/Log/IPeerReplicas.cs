@@ -1,0 +1,18 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Cluster.Log;
+
+/// <summary>The replication progress of a peer.</summary>
+/// <param name="Synced">The last position that is durable on the peer, or 0 if the peer is empty or unreachable.</param>
+/// <param name="IsVoter">True if the peer counts toward the quorum.</param>
+internal readonly record struct ReplicaProgress(long Synced, bool IsVoter);
+
+/// <summary>Provides access to the metadata replicas on other nodes.</summary>
+internal interface IPeerReplicas
+{
+    /// <summary>Queries the replication progress of every peer.</summary>
+    Task<ImmutableArray<ReplicaProgress>> GetProgressAsync(CancellationToken cancellationToken);
+
+    /// <summary>Starts a snapshot transfer from a peer that is past a position. Returns null if no such peer is reachable.</summary>
+    Task<SnapshotTransfer?> OpenSnapshotAsync(long position, CancellationToken cancellationToken);
+}

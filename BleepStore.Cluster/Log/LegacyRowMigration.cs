@@ -1,0 +1,81 @@
+using BleepStore.Metadata.Etcd;
+using BleepStore.Metadata.Etcd.Api;
+using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared;
+using Google.Protobuf;
+
+namespace BleepStore.Cluster.Log;
+
+/// <summary>
+/// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies them from
+/// etcd. The old head gets a newer format number, so that servers without log support exit.
+/// </summary>
+internal sealed class LegacyRowMigration(EtcdFailoverClient members, string prefix)
+{
+    private const int RowsPerPage = 1000;
+    private const int FormatWithLog = SharedHead.CurrentFormat + 1;
+
+    private readonly EtcdKeys _keys = new(prefix);
+    private bool _isRemoved;
+
+    /// <summary>Starts the log if legacy rows exist. Returns true if the caller should read the log head again.</summary>
+    /// <param name="logHead">The key that exists once the log has started.</param>
+    /// <param name="makeCommit">Builds the etcd operations for the first commit.</param>
+    public async ValueTask<bool> TryBeginLogAsync(ByteString logHead, Func<ReadOnlyMemory<byte>, byte[], IEnumerable<RequestOp>> makeCommit, CancellationToken cancellationToken)
+    {
+        // Read both keys atomically, because another node may be starting the log.
+        var query = new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = logHead } }, new RequestOp { RequestRange = new RangeRequest { Key = _keys.Head } } } };
+        var responses = (await members.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(query, options), isCommit: false, cancellationToken)).Responses;
+        if (responses[0].ResponseRange.Kvs.Count > 0 || responses[1].ResponseRange.Kvs is not [var former, ..])
+        {
+            return responses[0].ResponseRange.Kvs.Count > 0;
+        }
+
+        var head = SharedHead.Decode(former.Value.Span);
+        var writer = new RecordWriter();
+        var request = new TxnRequest
+        {
+            Compare = { new Compare { Target = Compare.Types.CompareTarget.Mod, Key = _keys.Head, ModRevision = former.ModRevision } },
+            Success = { new RequestOp { RequestPut = new PutRequest { Key = _keys.Head, Value = ByteString.CopyFrom((head with { Format = FormatWithLog }).Encode(writer)) } } },
+        };
+        request.Success.AddRange(makeCommit(former.Value.Memory, RowRecord.EncodePlaceholder(writer, former.Value.Span)));
+
+        // The comparison fails if another node migrates first or an old server writes again. The caller then retries.
+        await members.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken);
+        return true;
+    }
+
+    /// <summary>Opens the legacy rows as the state at the first commit.</summary>
+    public SnapshotTransfer Open(ReplicaPosition first)
+    {
+        var (writer, from, hasMore) = (new RecordWriter(), _keys.FirstRow, true);
+        return new SnapshotTransfer(first, async cancellationToken =>
+        {
+            if (!hasMore)
+            {
+                return null;
+            }
+
+            var page = await members.RangeAsync(new RangeRequest { Key = from, RangeEnd = _keys.EndOfRows, Limit = RowsPerPage }, cancellationToken);
+            hasMore = page.More && page.Kvs.Count > 0;
+            from = hasMore ? EtcdKeys.After(page.Kvs[^1].Key) : from;
+            return RowRecord.Encode(writer, page.Kvs.Select(row => new StoredRow(new RowKey(_keys.NameOf(row.Key).ToArray()), row.Value.Memory))).ToArray();
+        });
+    }
+
+    /// <summary>Deletes the legacy rows. Call this only after the nodes have stored them durably.</summary>
+    public async ValueTask RemoveAsync(CancellationToken cancellationToken)
+    {
+        while (!_isRemoved)
+        {
+            var page = await members.RangeAsync(new RangeRequest { Key = _keys.FirstRow, RangeEnd = _keys.EndOfRows, Limit = RowsPerPage }, cancellationToken);
+            _isRemoved = page.Kvs.Count == 0;
+            if (!_isRemoved)
+            {
+                var range = new DeleteRangeRequest { Key = _keys.FirstRow, RangeEnd = EtcdKeys.After(page.Kvs[^1].Key) };
+                await members.SendAsync(
+                    (invoker, options) => new KV.KVClient(invoker).TxnAsync(new TxnRequest { Success = { new RequestOp { RequestDeleteRange = range } } }, options), isCommit: false, cancellationToken);
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using BleepStore.Cluster.Members;
+using BleepStore.Cluster.Peers;
+
+namespace BleepStore.Cluster.Log;
+
+/// <summary>Accesses other nodes' metadata replicas through the peer API.</summary>
+internal sealed class PeerReplicas : IPeerReplicas, IDisposable
+{
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly ClusterCertificates _certificates;
+    private readonly TimeProvider _time;
+    private ImmutableArray<Peer> _peers;
+
+    /// <summary>Starts with the known peers, and treats all of them as voters until the membership is read.</summary>
+    public PeerReplicas(IEnumerable<ClusterPeer> peers, ClusterCertificates certificates, TimeProvider time)
+    {
+        (_certificates, _time) = (certificates, time);
+        _peers = [.. peers.Select(peer => new Peer(new PeerClient(peer, certificates, time), IsVoter: true))];
+    }
+
+    /// <summary>Replaces the set of peers.</summary>
+    public void SetPeers(ImmutableArray<ClusterMember> members)
+    {
+        var known = _peers;
+        _peers = [.. members.Select(member => new Peer(
+            known.FirstOrDefault(peer => peer.Client.Peer == member.Peer)?.Client ?? new PeerClient(member.Peer, _certificates, _time), !member.IsLearner))];
+        foreach (var removed in known.Where(peer => !_peers.Any(other => other.Client == peer.Client)))
+        {
+            removed.Client.Dispose();
+        }
+    }
+
+    /// <summary>Returns a peer's replica status, or null if it is unreachable.</summary>
+    public async Task<ReplicaStatus?> FindAsync(ClusterPeer peer, CancellationToken cancellationToken)
+        => _peers.FirstOrDefault(known => known.Client.Peer == peer) is { } match ? await FindAsync(match, cancellationToken) : null;
+
+    /// <summary>Waits briefly for the remaining nodes to reach a position, and returns the IDs of those still behind.</summary>
+    public async Task<ImmutableArray<string>> FindBehindAsync(long position, ClusterPeer leaving, CancellationToken cancellationToken)
+    {
+        var since = _time.GetTimestamp();
+        while (true)
+        {
+            var staying = _peers.Where(peer => peer.Client.Peer != leaving).ToArray();
+            var synced = await Task.WhenAll(staying.Select(peer => FindAsync(peer, cancellationToken)));
+            ImmutableArray<string> behind = [.. staying.Zip(synced).Where(pair => (pair.Second?.Synced ?? 0) < position).Select(pair => pair.First.Client.Peer.Id)];
+            if (behind.IsEmpty || _time.GetElapsedTime(since) > CatchUpTimeout)
+            {
+                return behind;
+            }
+
+            await Task.Delay(PollInterval, _time, cancellationToken);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task<ImmutableArray<ReplicaProgress>> GetProgressAsync(CancellationToken cancellationToken)
+        => [.. await Task.WhenAll(_peers.Select(async peer => new ReplicaProgress((await FindAsync(peer, cancellationToken))?.Synced ?? 0, peer.IsVoter)))];
+
+    /// <inheritdoc/>
+    public async Task<SnapshotTransfer?> OpenSnapshotAsync(long position, CancellationToken cancellationToken)
+    {
+        foreach (var client in _peers.Select(peer => peer.Client))
+        {
+            try
+            {
+                if (await client.OpenRowsAsync(position, cancellationToken) is { } rows)
+                {
+                    return await SnapshotTransfer.ReceiveAsync(rows, cancellationToken);
+                }
+            }
+            catch (Exception e) when (e is HttpRequestException or IOException or ObjectDisposedException)
+            {
+                // Try the next peer.
+            }
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (var client in _peers.Select(peer => peer.Client))
+        {
+            client.Dispose();
+        }
+    }
+
+    private static async Task<ReplicaStatus?> FindAsync(Peer peer, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await peer.Client.GetReplicaStatusAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is HttpRequestException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
+    private sealed record Peer(PeerClient Client, bool IsVoter);
+}

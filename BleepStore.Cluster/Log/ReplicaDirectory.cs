@@ -1,0 +1,84 @@
+using System.Globalization;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Files;
+
+namespace BleepStore.Cluster.Log;
+
+/// <summary>
+/// The directory of replica files, named <c>rows-{number}.db</c>. The highest number is current, so one rename replaces the replica atomically.
+/// </summary>
+internal sealed class ReplicaDirectory(string path)
+{
+    private const string Prefix = "rows-";
+    private const string Extension = ".db";
+
+    /// <summary>The current replica file, or null.</summary>
+    public string? Latest => FindNumbers().FirstOrDefault() is > 0 and var number ? PathOf(number) : null;
+
+    /// <summary>The path for the first replica file.</summary>
+    public string First => PathOf(1);
+
+    /// <summary>
+    /// True from <see cref="Recover"/> until the log has been restarted. During that time, the local replica takes precedence over the log and other
+    /// nodes.
+    /// </summary>
+    public bool IsRecovering => File.Exists(RecoveryMarker);
+
+    /// <summary>True if the replica has rows or cannot be read.</summary>
+    public bool HasRows
+    {
+        get
+        {
+            try
+            {
+                return Directory.Exists(path) && Latest is { } file && ReplicaFile.HasRows(file);
+            }
+            catch (IOException)
+            {
+                return true;
+            }
+        }
+    }
+
+    private string RecoveryMarker => Path.Join(path, "recovering");
+
+    /// <summary>Makes the local replica authoritative at the next startup.</summary>
+    /// <exception cref="MetadataUnavailableException">The server is running.</exception>
+    public void Recover()
+    {
+        using var _ = MetadataFiles.LockDirectory(path);
+        File.WriteAllText(RecoveryMarker, "");
+        FileCalls.SyncDirectory(path);
+    }
+
+    public void EndRecovery() => File.Delete(RecoveryMarker);
+
+    /// <summary>Writes a snapshot transfer to a temporary file and returns its path.</summary>
+    public async Task<string> ReceiveAsync(SnapshotTransfer rows, CancellationToken cancellationToken)
+    {
+        var arriving = Path.Join(path, "arriving");
+        await ReplicaFile.CreateAsync(arriving, rows, cancellationToken);
+        return arriving;
+    }
+
+    /// <summary>Makes a received file current and deletes the previous files, which must be closed.</summary>
+    public void Install(string arrived)
+    {
+        var former = FindNumbers().ToArray();
+        File.Move(arrived, PathOf(former.FirstOrDefault() + 1));
+        FileCalls.SyncDirectory(path);
+        foreach (var number in former)
+        {
+            ReplicaFile.Delete(PathOf(number));
+        }
+    }
+
+    private string PathOf(int number) => Path.Join(path, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number}{Extension}"));
+
+    /// <summary>Lists the file numbers, highest first.</summary>
+    private IEnumerable<int> FindNumbers()
+        => Directory.EnumerateFiles(path, Prefix + "*" + Extension)
+            .Select(file => int.TryParse(Path.GetFileNameWithoutExtension(file).AsSpan(Prefix.Length), CultureInfo.InvariantCulture, out var number) ? number : 0)
+            .Where(number => number > 0)
+            .OrderDescending();
+}

@@ -1,0 +1,249 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Files;
+using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Sqlite;
+using SQLitePCL;
+
+namespace BleepStore.Cluster.Log;
+
+/// <summary>
+/// The SQLite file that holds a node's metadata replica. Commits are applied without fsync because they are durable in the log; <see cref="Sync"/>
+/// reports how much of the log is no longer needed. After a crash, the file holds a consistent earlier state. Only one thread may write.
+/// </summary>
+internal sealed class ReplicaFile : IRowReader
+{
+    private const int Format = 1;
+    private const string Schema = "CREATE TABLE place (id INTEGER PRIMARY KEY, position INTEGER NOT NULL, number INTEGER NOT NULL, head BLOB NOT NULL);" + RowQueries.Schema;
+    private const string Settings = "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -16384; PRAGMA journal_size_limit = 67108864;";
+
+    // Sync in small increments to avoid stalling other disk I/O.
+    private const int BytesPerSync = 4 << 20;
+
+    // 64 MB of WAL.
+    private const int MaxWalPages = 16384;
+    private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Action _onCorruption;
+    private readonly SqliteDatabase _writer;
+    private readonly SqliteDatabase _checkpointer;
+    private readonly ReplicaQueries _rows;
+    private readonly SqliteStatement _saveApplied;
+    private readonly SqliteReaders<ReplicaQueries> _readers;
+    private volatile bool _isWalLarge;
+    private long _unsynced;
+    private bool _isDirectorySynced;
+
+    private ReplicaFile(string path, SqliteDatabase writer, Action onCorruption)
+    {
+        (Path, _writer, _onCorruption) = (path, writer, onCorruption);
+        var format = writer.QueryInt64("PRAGMA user_version");
+        if (format > Format)
+        {
+            throw new MetadataFormatException($"{path} has format {format}, written by a newer release. This release supports formats up to {Format}.");
+        }
+
+        _rows = new ReplicaQueries(writer);
+        _saveApplied = writer.Prepare("INSERT OR REPLACE INTO place VALUES (1, ?, ?, ?)");
+        Applied = _rows.ReadApplied();
+        _checkpointer = SqliteDatabase.Open(path, TimeSpan.Zero);
+        _checkpointer.Execute("PRAGMA synchronous = NORMAL");
+        _readers = new SqliteReaders<ReplicaQueries>(path, static database => new ReplicaQueries(database), isReadOnly: false);
+    }
+
+    public string Path { get; }
+
+    /// <summary>The last commit applied.</summary>
+    public ReplicaPosition Applied { get; private set; }
+
+    public long Bytes => new FileInfo(Path).Length;
+
+    /// <inheritdoc/>
+    public bool IsLocal => true;
+
+    /// <summary>Opens or creates the file.</summary>
+    /// <param name="onCorruption">Called when corruption is detected.</param>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The file owns the connection.")]
+    public static ReplicaFile Open(string path, Action onCorruption)
+    {
+        var isNew = !File.Exists(path);
+        var writer = SqliteDatabase.Open(path, BusyTimeout);
+        try
+        {
+            if (isNew || writer.QueryInt64("SELECT count(*) FROM sqlite_schema") == 0)
+            {
+                writer.Execute(string.Create(CultureInfo.InvariantCulture, $"BEGIN; {Schema} PRAGMA user_version = {Format}; COMMIT;"));
+            }
+
+            writer.Execute(Settings);
+            return new ReplicaFile(path, writer, onCorruption);
+        }
+        catch
+        {
+            writer.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Returns true if at least one commit has been applied to the file.</summary>
+    public static bool HasRows(string path)
+    {
+        using var database = SqliteDatabase.Open(path, BusyTimeout);
+        return database.QueryInt64("SELECT count(*) FROM sqlite_schema") > 0 && database.QueryInt64("SELECT number FROM place") > 0;
+    }
+
+    /// <summary>Creates a replica file from a snapshot transfer. The file is durable on return.</summary>
+    public static async Task CreateAsync(string path, SnapshotTransfer rows, CancellationToken cancellationToken)
+    {
+        Delete(path);
+        using (var database = SqliteDatabase.Open(path, BusyTimeout))
+        {
+            database.Execute(string.Create(CultureInfo.InvariantCulture, $"PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; {Schema} PRAGMA user_version = {Format};"));
+            var queries = new RowQueries(database);
+            using var handle = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+            var bytes = 0L;
+            while (await rows.ReadAsync(cancellationToken) is { } record)
+            {
+                database.Execute("BEGIN");
+                RowRecord.Put(record.Span, queries);
+                database.Execute("COMMIT");
+                if ((bytes += record.Length) > BytesPerSync)
+                {
+                    FileCalls.SyncFile(handle, path);
+                    bytes = 0;
+                }
+            }
+
+            database.Prepare("INSERT INTO place VALUES (1, ?, ?, ?)").Bind(rows.Applied.Position).Bind(rows.Applied.Number).Bind(rows.Applied.Head.Span).Run();
+        }
+
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite);
+        FileCalls.SyncFile(file, path);
+    }
+
+    /// <summary>Deletes a closed replica file and its WAL.</summary>
+    public static void Delete(string path)
+    {
+        foreach (var suffix in (string[])["", "-wal", "-shm"])
+        {
+            File.Delete(path + suffix);
+        }
+    }
+
+    /// <summary>Applies changes atomically.</summary>
+    /// <param name="changes">The new values. A null value deletes the row.</param>
+    /// <param name="applied">The log position after the changes.</param>
+    public void Apply(IEnumerable<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> changes, ReplicaPosition applied)
+    {
+        _writer.RunInTransaction(() =>
+        {
+            foreach (var (key, value) in changes)
+            {
+                _unsynced += key.Bytes.Length + (value?.Length ?? 0);
+                if (value is { } bytes)
+                {
+                    _rows.Rows.Put(key.Bytes, bytes.Span);
+                }
+                else
+                {
+                    _rows.Rows.Delete(key.Bytes);
+                }
+            }
+
+            _saveApplied.Bind(applied.Position).Bind(applied.Number).Bind(applied.Head.Span).Run();
+        });
+        Applied = applied;
+        if (_unsynced > BytesPerSync)
+        {
+            SyncWal();
+        }
+
+        if (_isWalLarge)
+        {
+            // Checkpoint the remaining pages on the writer thread, so that SQLite can reset the WAL.
+            _isWalLarge = false;
+            Checkpoint(_writer);
+        }
+    }
+
+    /// <summary>Reloads the log position of a file that another process writes.</summary>
+    public void Refresh() => Applied = _rows.ReadApplied();
+
+    /// <summary>Flushes the file to disk and returns the durable position. One thread may call this concurrently with the writer.</summary>
+    public long Sync()
+    {
+        var position = Applied.Position;
+        SyncWal();
+        _isWalLarge = Checkpoint(_checkpointer) > MaxWalPages;
+        return position;
+    }
+
+    /// <summary>Copies the current contents to a new file.</summary>
+    public void CopyTo(string path)
+    {
+        using var database = SqliteDatabase.Open(Path, BusyTimeout);
+        database.Prepare("VACUUM INTO ?").Bind(path).Run();
+    }
+
+    /// <summary>Opens a point-in-time view that stays valid until it is disposed.</summary>
+    public async ValueTask<ReplicaSnapshot> OpenSnapshotAsync(CancellationToken cancellationToken) => await ReplicaSnapshot.OpenAsync(Path, cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ValueTask.FromResult(Applied is { Position: > 0 } applied ? new HeadRow(applied.Position, applied.Head) : null);
+
+    /// <inheritdoc/>
+    public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
+        => ReadAsync(keys, static (rows, keys) => rows.Rows.Find(keys), cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => ReadAsync((from, to, limit), static (rows, range) => rows.Rows.Scan(range.from, range.to, range.limit), cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync()
+    {
+        _readers.Dispose();
+        _checkpointer.Dispose();
+        _writer.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private async ValueTask<TResult> ReadAsync<TArgument, TResult>(TArgument argument, Func<ReplicaQueries, TArgument, TResult> read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ReplicaQueries.ReadAsync(_readers, argument, read, cancellationToken);
+        }
+        catch (RowStoreException e) when (e.InnerException?.InnerException is SqliteException { IsCorruption: true })
+        {
+            _onCorruption();
+            throw;
+        }
+    }
+
+    private void SyncWal()
+    {
+        var wal = Path + "-wal";
+        if (File.Exists(wal))
+        {
+            // Pages no longer in the WAL were synced when they were checkpointed.
+            using var file = File.OpenHandle(wal, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+            FileCalls.SyncFile(file, wal);
+            if (!_isDirectorySynced)
+            {
+                FileCalls.SyncDirectory(System.IO.Path.GetDirectoryName(Path)!);
+                _isDirectorySynced = true;
+            }
+
+            _unsynced = 0;
+        }
+    }
+
+    // Pages held by readers or the writer are left for the next checkpoint.
+    private static int Checkpoint(SqliteDatabase database)
+    {
+        var code = raw.sqlite3_wal_checkpoint_v2(database.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out var pages, out _);
+        return code is raw.SQLITE_OK or raw.SQLITE_BUSY ? pages : throw database.Error(code);
+    }
+}

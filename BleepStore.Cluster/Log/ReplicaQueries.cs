@@ -1,0 +1,81 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Sqlite;
+
+namespace BleepStore.Cluster.Log;
+
+/// <summary>The prepared statements for one connection to a <see cref="ReplicaFile"/>.</summary>
+internal sealed class ReplicaQueries(SqliteDatabase database) : ISqliteQueries
+{
+    private readonly SqliteStatement _selectApplied = database.Prepare("SELECT position, number, head FROM place");
+
+    /// <inheritdoc/>
+    public SqliteDatabase Database => database;
+
+    public RowQueries Rows { get; } = new(database);
+
+    /// <summary>Reads the replica's log position.</summary>
+    public ReplicaPosition ReadApplied() => _selectApplied.First(static row => new ReplicaPosition(row.Int64(0), row.Int64(1), row.Bytes(2).ToArray())) ?? ReplicaPosition.None;
+
+    /// <summary>Runs a query and reports failures as <see cref="RowStoreException"/>.</summary>
+    public static async ValueTask<TResult> ReadAsync<TArgument, TResult>(
+        SqliteReaders<ReplicaQueries> readers, TArgument argument, Func<ReplicaQueries, TArgument, TResult> read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await readers.ReadAsync(argument, read, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            throw new RowStoreException(RowStoreFault.Unavailable, $"Failed to read the local metadata replica: {e.Message}", e);
+        }
+    }
+}
+
+/// <summary>A point-in-time view of a replica file.</summary>
+internal sealed class ReplicaSnapshot : IRowReader
+{
+    private readonly SqliteReaders<ReplicaQueries> _rows;
+
+    private ReplicaSnapshot(SqliteReaders<ReplicaQueries> rows, ReplicaPosition place) => (_rows, Applied) = (rows, place);
+
+    /// <inheritdoc/>
+    public bool IsLocal => true;
+
+    /// <summary>The log position of the snapshot.</summary>
+    public ReplicaPosition Applied { get; }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The snapshot owns its connection.")]
+    public static async ValueTask<ReplicaSnapshot> OpenAsync(string path, CancellationToken cancellationToken)
+    {
+        var rows = new SqliteReaders<ReplicaQueries>(path, static database => new ReplicaQueries(database), isReadOnly: false, isSnapshot: true);
+        try
+        {
+            // The first query pins the snapshot for all later queries.
+            return new ReplicaSnapshot(rows, await ReplicaQueries.ReadAsync(rows, argument: 0, static (rows, _) => rows.ReadApplied(), cancellationToken));
+        }
+        catch
+        {
+            rows.Dispose();
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ValueTask.FromResult<HeadRow?>(new HeadRow(Applied.Position, Applied.Head));
+
+    /// <inheritdoc/>
+    public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
+        => ReplicaQueries.ReadAsync(_rows, keys, static (rows, keys) => rows.Rows.Find(keys), cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => ReplicaQueries.ReadAsync(_rows, (from, to, limit), static (rows, range) => rows.Rows.Scan(range.from, range.to, range.limit), cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync()
+    {
+        _rows.Dispose();
+        return ValueTask.CompletedTask;
+    }
+}

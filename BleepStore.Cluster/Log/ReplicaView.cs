@@ -1,0 +1,193 @@
+using BleepStore.Metadata.Shared;
+
+namespace BleepStore.Cluster.Log;
+
+/// <summary>Reads the local replica, overlaying buffered commits on the file. A read that needs a later commit waits briefly for it.</summary>
+/// <param name="onStalled">Called when a read times out and no commit arrived during the wait.</param>
+internal sealed class ReplicaView(TimeProvider time, Action onStalled)
+{
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly PositionWaiters _received = new();
+    private readonly PositionWaiters _written = new();
+    private volatile ReplicaFile? _file;
+    private volatile CommitBuffer? _commits;
+    private long _position;
+    private long _lastReceivedAt;
+
+    /// <summary>The error that is blocking replication, or an empty string.</summary>
+    public string Error { get; set; } = "";
+
+    /// <summary>The replica file, or null until it has been verified against the log.</summary>
+    public ReplicaFile? File => _file;
+
+    /// <summary>The position of the last commit received.</summary>
+    public long ReceivedPosition => _commits?.Position ?? 0;
+
+    /// <summary>Reads rows as of a log position or later.</summary>
+    /// <exception cref="RowStoreException">The replica did not reach the position in time.</exception>
+    public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, long position, CancellationToken cancellationToken)
+    {
+        if (TryView(position) is not { } view)
+        {
+            await WaitAsync(_received, position, () => TryView(position) is not null, cancellationToken);
+            view = TryView(position) ?? throw LagError();
+        }
+
+        var (commits, file) = view;
+        var found = new FoundRow[keys.Count];
+        List<int>? others = null;
+        for (var i = 0; i < found.Length; i++)
+        {
+            if (commits is null || !commits.TryFind(keys[i], out found[i]))
+            {
+                (others ??= []).Add(i);
+            }
+        }
+
+        if (others is not null)
+        {
+            // Any change missing from the buffer had already been written to the file.
+            var rows = await file.ReadAsync(others.Count == keys.Count ? keys : [.. others.Select(i => keys[i])], withCompanions: false, cancellationToken);
+            for (var i = 0; i < rows.Count; i++)
+            {
+                found[others[i]] = rows[i];
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Waits for the file to reach a position.</summary>
+    /// <exception cref="RowStoreException">The file did not reach the position in time.</exception>
+    public async ValueTask<ReplicaFile> WaitForFileAsync(long position, CancellationToken cancellationToken)
+    {
+        if (TryReach(position) is { } file)
+        {
+            return file;
+        }
+
+        await WaitAsync(_written, position, IsReached, cancellationToken);
+        return TryReach(position) ?? throw LagError();
+
+        bool IsReached()
+        {
+            _commits?.RequestFlush(position);
+            return TryReach(position) is not null;
+        }
+    }
+
+    /// <summary>Waits for a head after a position. Returns null on timeout.</summary>
+    public async ValueTask<HeadRow?> WaitForHeadAsync(long position, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var arrived = _received.WaitForAsync(position + 1);
+        if (FindHead() is { } head)
+        {
+            return head;
+        }
+
+        await arrived.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!arrived.IsCompleted)
+        {
+            _received.Remove(arrived);
+        }
+
+        return FindHead();
+
+        HeadRow? FindHead() => _commits?.Latest is { } place && place.Position > position ? new HeadRow(place.Position, place.Head) : null;
+    }
+
+    /// <summary>Returns the file if it is past a position, otherwise null.</summary>
+    public ReplicaFile? FindPast(long position) => TryReach(position + 1);
+
+    /// <summary>Sets or clears the commit buffer to overlay on the file.</summary>
+    public void Use(CommitBuffer? commits)
+    {
+        lock (_gate)
+        {
+            (_commits, _lastReceivedAt) = (commits, time.GetTimestamp());
+        }
+
+        commits?.RequestFlush(_written.Highest);
+    }
+
+    /// <summary>Signals that commits up to a position have been buffered.</summary>
+    public void OnReceived(long position)
+    {
+        Volatile.Write(ref _lastReceivedAt, time.GetTimestamp());
+        _received.Advance(position);
+    }
+
+    /// <summary>Starts reading from an empty file, unless a file is already set.</summary>
+    public void Begin(ReplicaFile file)
+    {
+        lock (_gate)
+        {
+            _file ??= file;
+        }
+    }
+
+    /// <summary>Publishes the file and its position. A null file makes the replica unavailable.</summary>
+    public void Use(ReplicaFile? file, long position)
+    {
+        lock (_gate)
+        {
+            (_position, _file) = (position, file);
+        }
+
+        if (file is not null)
+        {
+            Error = "";
+            _written.Advance(position);
+            _received.Advance(position);
+        }
+    }
+
+    private ReplicaFile? TryReach(long position)
+    {
+        lock (_gate)
+        {
+            return _position >= position ? _file : null;
+        }
+    }
+
+    private (CommitBuffer? Commits, ReplicaFile File)? TryView(long position)
+    {
+        lock (_gate)
+        {
+            return _file is { } file && (_position >= position || _commits?.Position >= position) ? (_commits, file) : null;
+        }
+    }
+
+    private async ValueTask WaitAsync(PositionWaiters waits, long position, Func<bool> isReached, CancellationToken cancellationToken)
+    {
+        var reached = waits.WaitForAsync(position);
+        if (isReached())
+        {
+            return;
+        }
+
+        try
+        {
+            await reached.WaitAsync(CatchUpTimeout, time, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            // A partitioned etcd member keeps its connection open but sends nothing. Reconnect to try another member.
+            if (time.GetElapsedTime(Volatile.Read(ref _lastReceivedAt)) > CatchUpTimeout)
+            {
+                onStalled();
+            }
+        }
+        finally
+        {
+            if (!reached.IsCompleted)
+            {
+                waits.Remove(reached);
+            }
+        }
+    }
+
+    private RowStoreException LagError() => new(RowStoreFault.Unavailable, Error is { Length: > 0 } error ? error : "This node does not have the latest metadata yet.");
+}

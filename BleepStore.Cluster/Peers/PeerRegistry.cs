@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Cluster.Peers;
+
+/// <summary>
+/// Combines the configured peers with the last known membership, which is saved in a file. Membership changes therefore need no configuration
+/// changes.
+/// </summary>
+internal static class PeerRegistry
+{
+    private const string Name = "machines";
+
+    /// <summary>Returns all known nodes except this one.</summary>
+    public static ImmutableArray<ClusterPeer> GetPeers(ClusterSettings settings)
+        => [.. Read(settings).Concat(settings.Others).Where(peer => peer.Addr != settings.Self.Addr).DistinctBy(peer => peer.Addr)];
+
+    /// <summary>Saves the current peers.</summary>
+    public static void Save(ClusterSettings settings, IEnumerable<ClusterPeer> others)
+    {
+        var lines = others.Select(PeerProtocol.Write).Order(StringComparer.Ordinal).ToArray();
+        if (!Read(settings).Select(PeerProtocol.Write).SequenceEqual(lines))
+        {
+            Directory.CreateDirectory(settings.Directory);
+            var path = Path.Join(settings.Directory, Name);
+            File.WriteAllLines(path + ".new", lines);
+            File.Move(path + ".new", path, overwrite: true);
+        }
+    }
+
+    /// <summary>Deletes the saved peers.</summary>
+    public static void Clear(ClusterSettings settings) => File.Delete(Path.Join(settings.Directory, Name));
+
+    private static IEnumerable<ClusterPeer> Read(ClusterSettings settings)
+    {
+        var path = Path.Join(settings.Directory, Name);
+        return File.Exists(path) ? File.ReadAllLines(path).Select(PeerProtocol.ReadPeer).OfType<ClusterPeer>() : [];
+    }
+}

@@ -1,0 +1,136 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using BleepStore.Metadata.RecordEncoding;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>Stores queued writes as remembered-operation rows. The fingerprint field holds the serialized command until it runs.</summary>
+internal static class QueuedWrites
+{
+    /// <summary>The base order for queued writes. It exceeds any timestamp, so queued writes never expire.</summary>
+    public const long FirstOrder = 1L << 62;
+
+    /// <summary>How long a result is retained, measured in command time.</summary>
+    public static readonly TimeSpan Retention = RetryIdentity.Memory;
+
+    public static byte[] Encode(PutObject write) => JsonSerializer.SerializeToUtf8Bytes(write, RecordJsonContext.Default.PutObject);
+
+    /// <summary>Deserializes the output of <see cref="Encode"/>.</summary>
+    /// <exception cref="MetadataFormatException">A newer release wrote it.</exception>
+    public static PutObject Decode(ReadOnlySpan<byte> command)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(command, RecordJsonContext.Default.PutObject) ?? throw new MetadataFormatException("A queued write is empty.");
+        }
+        catch (JsonException e)
+        {
+            throw new MetadataFormatException($"Failed to read a queued write: {e.Message}");
+        }
+    }
+}
+
+/// <summary>Queues a write for later execution. Idempotent for the same id.</summary>
+public sealed record EnqueueWrite : MetadataCommand<bool>
+{
+    /// <summary>A unique id that can be used to query the result.</summary>
+    public required ReadOnlyMemory<byte> Id { get; init; }
+
+    public required PutObject Write { get; init; }
+
+    /// <inheritdoc/>
+    public override int SizeBytes => 2048 + (Write.InlineBody.Length * 2);
+
+    /// <inheritdoc/>
+    internal override void AddPrefetchHints(IPrefetchHints rows) => rows.Operation(Id);
+
+    /// <inheritdoc/>
+    public override bool Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindOperation(Id) is null)
+        {
+            var order = transaction.NextOrder(Time);
+            transaction.PutOperation(new RememberedOperation(Id, QueuedWrites.Encode(Write), QueuedWrites.FirstOrder + order, new WriteOutcome(WriteStatus.Waiting)));
+        }
+
+        return true;
+    }
+}
+
+/// <summary>
+/// Executes queued writes in acceptance order and records each result in the same transaction. Running a write again returns its recorded result. The
+/// result is null for an unknown or expired id.
+/// </summary>
+public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
+{
+    /// <summary>The maximum number of writes per command.</summary>
+    public const int Limit = 64;
+
+    /// <summary>The writes to run, or empty to run the oldest queued writes.</summary>
+    public ImmutableArray<ReadOnlyMemory<byte>> Ids { get; init; } = [];
+
+    /// <summary>The maximum number of writes to run when no ids are given.</summary>
+    internal int MaxWrites { get; init; } = Limit;
+
+    // Free space was checked when the writes were accepted.
+
+    /// <inheritdoc/>
+    public override bool FreesSpace => true;
+
+    /// <inheritdoc/>
+    public override int SizeBytes => 4096 * Math.Max(1, Ids.Length);
+
+    /// <inheritdoc/>
+    internal override void AddPrefetchHints(IPrefetchHints rows)
+    {
+        foreach (var id in Ids)
+        {
+            rows.Operation(id);
+        }
+    }
+
+    /// <inheritdoc/>
+    internal override CommandParts<ImmutableArray<WriteOutcome?>>? Split(int rows)
+        => Math.Max(1, rows / 12) is var limit && Ids.IsEmpty
+            ? limit >= MaxWrites ? null : new CommandParts<ImmutableArray<WriteOutcome?>>([this with { MaxWrites = limit }], outcomes => outcomes[0])
+            : CommandParts.Of<ReadOnlyMemory<byte>, ImmutableArray<WriteOutcome?>>(Ids, limit, ids => this with { Ids = ids }, CommandParts.Concat);
+
+    /// <inheritdoc/>
+    public override ImmutableArray<WriteOutcome?> Apply(IMetadataTransaction transaction)
+    {
+        var waiting = Ids.IsEmpty ? (IReadOnlyList<RememberedOperation?>)transaction.ListOperations(QueuedWrites.FirstOrder, MaxWrites) : Ids.Select(id => transaction.FindOperation(id)).ToList();
+
+        var outcomes = ImmutableArray.CreateBuilder<WriteOutcome?>(waiting.Count);
+        foreach (var operation in waiting)
+        {
+            outcomes.Add(operation is { Outcome.Status: WriteStatus.Waiting } ? Run(transaction, operation) : operation?.Outcome);
+        }
+
+        if (outcomes.Count > 0)
+        {
+            transaction.ForgetOperations((Time - QueuedWrites.Retention).UtcTicks, limit: 2 * outcomes.Count);
+        }
+
+        return outcomes.DrainToImmutable();
+    }
+
+    private WriteOutcome Run(IMetadataTransaction transaction, RememberedOperation operation)
+    {
+        var write = QueuedWrites.Decode(operation.Fingerprint.Span);
+        var outcome = write.Apply(transaction);
+        transaction.PutOperation(operation with { Fingerprint = default, Order = Time.UtcTicks, Outcome = outcome });
+        return outcome;
+    }
+}
+
+/// <summary>Returns a queued write's result: <see cref="WriteStatus.Waiting"/> while pending, or null if the id is unknown. Read-only.</summary>
+public sealed record FindWrite : MetadataCommand<WriteOutcome?>
+{
+    public required ReadOnlyMemory<byte> Id { get; init; }
+
+    /// <inheritdoc/>
+    public override bool FreesSpace => true;
+
+    /// <inheritdoc/>
+    public override WriteOutcome? Apply(IMetadataTransaction transaction) => transaction.FindOperation(Id)?.Outcome;
+}

@@ -1,0 +1,53 @@
+using Amazon.DynamoDBv2.Model;
+using BleepStore.Metadata.Shared;
+
+namespace BleepStore.Metadata.DynamoDb;
+
+/// <summary>
+/// Sorts scanned items by their full keys. Items that share their first <see cref="DynamoKeys.TruncatedLength"/> bytes arrive in hash order and are buffered
+/// until the group is complete.
+/// </summary>
+internal sealed class SortedPageBuilder(byte[] partition, RowKey from, RowKey to, int limit)
+{
+    private readonly List<StoredRow> _rows = [];
+    private readonly List<StoredRow> _samePrefix = [];
+
+    /// <summary>Whether a full page of sorted rows is ready.</summary>
+    public bool IsFull => _rows.Count >= limit;
+
+    public void Add(Dictionary<string, AttributeValue> item, byte[] value)
+    {
+        var row = new StoredRow(DynamoKeys.KeyOf(partition, item), value);
+        if (_samePrefix.Count > 0 && !HaveSamePrefix(_samePrefix[0].Key, row.Key))
+        {
+            Release();
+        }
+
+        _samePrefix.Add(row);
+        if (DynamoKeys.SortOf(row.Key).Length < DynamoKeys.TruncatedLength)
+        {
+            Release();
+        }
+    }
+
+    /// <summary>Returns the sorted rows as a page.</summary>
+    /// <param name="hasMore">True when the range holds further items.</param>
+    public RowPage ToPage(bool hasMore)
+    {
+        if (!hasMore)
+        {
+            Release();
+        }
+
+        return new RowPage([.. _rows.Take(limit)], hasMore || _rows.Count > limit || _samePrefix.Count > 0);
+    }
+
+    private static bool HaveSamePrefix(RowKey one, RowKey other)
+        => DynamoKeys.SortOf(one).Take(DynamoKeys.TruncatedLength).SequenceEqual(DynamoKeys.SortOf(other).Take(DynamoKeys.TruncatedLength));
+
+    private void Release()
+    {
+        _rows.AddRange(_samePrefix.Where(row => row.Key.CompareTo(from) >= 0 && row.Key.CompareTo(to) < 0).OrderBy(row => row.Key));
+        _samePrefix.Clear();
+    }
+}

@@ -1,0 +1,76 @@
+using BleepStore.Metadata.Etcd.Api;
+using Grpc.Core;
+
+namespace BleepStore.Metadata.Etcd;
+
+/// <summary>Supplies the require-leader and authentication headers for etcd requests, and obtains a new token when needed.</summary>
+/// <param name="user">The credentials, or null if etcd authentication is disabled.</param>
+internal sealed class EtcdAuthenticator(EtcdUser? user)
+{
+    private const string NeedsLeader = "hasleader";
+    private const string Token = "token";
+
+    // Makes a member without a leader fail immediately instead of waiting for an election.
+    private static readonly Grpc.Core.Metadata WithLeader = new() { { NeedsLeader, "true" } };
+
+    private readonly Lock _gate = new();
+    private Task<string>? _login;
+    private string? _latest;
+
+    /// <summary>Returns the headers for a request, authenticating first if needed.</summary>
+    /// <exception cref="RpcException">Authentication failed or the member is unreachable.</exception>
+    public async ValueTask<Grpc.Core.Metadata?> GetHeadersAsync(CallInvoker member, bool needsLeader, DateTime deadline, CancellationToken cancellationToken)
+    {
+        if (user is null)
+        {
+            return needsLeader ? WithLeader : null;
+        }
+
+        Task<string> login;
+        lock (_gate)
+        {
+            // Concurrent requests share one login because password verification is slow.
+            login = _login is { IsFaulted: false, IsCanceled: false } known ? known : _login = LogInAsync(user, member, deadline);
+        }
+
+        var headers = new Grpc.Core.Metadata { { Token, await login.WaitAsync(cancellationToken) } };
+        if (needsLeader)
+        {
+            headers.Add(NeedsLeader, "true");
+        }
+
+        return headers;
+    }
+
+    /// <summary>Discards a rejected token. Returns true if the token caused the failure, so the request is safe to retry.</summary>
+    /// <param name="error">The error from etcd.</param>
+    /// <param name="headers">The headers of the failed request.</param>
+    public bool TryInvalidateToken(RpcException error, Grpc.Core.Metadata? headers)
+    {
+        if (error.StatusCode != StatusCode.Unauthenticated || headers?.GetValue(Token) is not { } token)
+        {
+            return false;
+        }
+
+        lock (_gate)
+        {
+            // Another request may have already refreshed the token.
+            if (_latest == token)
+            {
+                (_login, _latest) = (null, null);
+            }
+        }
+
+        return true;
+    }
+
+    private async Task<string> LogInAsync(EtcdUser user, CallInvoker member, DateTime deadline)
+    {
+        using var call = new Auth.AuthClient(member).AuthenticateAsync(new AuthenticateRequest { Name = user.Name, Password = user.Password }, new CallOptions(deadline: deadline));
+        var token = (await call).Token;
+        lock (_gate)
+        {
+            return _latest = token;
+        }
+    }
+}

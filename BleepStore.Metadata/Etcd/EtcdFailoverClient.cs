@@ -1,0 +1,208 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using BleepStore.Metadata.Etcd.Api;
+using BleepStore.Metadata.Shared;
+using Grpc.Core;
+using Grpc.Net.Client;
+
+namespace BleepStore.Metadata.Etcd;
+
+/// <summary>
+/// An etcd client with failover. It prefers the first endpoint and moves to the next on failure. It periodically probes the first endpoint and
+/// switches back once that member has a leader. Requests that may have taken effect are never retried.
+/// </summary>
+internal sealed class EtcdFailoverClient : IDisposable
+{
+    // A request forwarded to a failed leader gets no response. An election takes about this long.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FailbackInterval = TimeSpan.FromSeconds(10);
+
+    // Longer than the request timeout, so that a slow connection attempt can finish for the next request.
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly ImmutableArray<GrpcChannel> _channels;
+    private readonly EtcdAuthenticator _login;
+    private readonly TimeProvider _time;
+    private int _current;
+    private long _failedOverAt;
+
+    /// <summary>Creates the client. Connections open on first use.</summary>
+    public EtcdFailoverClient(EtcdOptions options, TimeProvider time)
+    {
+        (_time, _login) = (time, new EtcdAuthenticator(options.User));
+        _channels = [.. options.Endpoints.Select(endpoint => GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions
+        {
+            // etcd enforces its own request limit, and responses can be any size.
+            MaxReceiveMessageSize = null,
+            MaxSendMessageSize = null,
+            InitialReconnectBackoff = TimeSpan.FromMilliseconds(50),
+            MaxReconnectBackoff = TimeSpan.FromMilliseconds(500),
+            DisposeHttpClient = true,
+            HttpHandler = Connect(options),
+        }))];
+    }
+
+    /// <summary>Sends a request to the current member.</summary>
+    /// <exception cref="RowStoreException">The request failed.</exception>
+    public async Task<T> SendAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool isCommit, CancellationToken cancellationToken, bool needsLeader = true)
+    {
+        var member = Choose();
+        try
+        {
+            return await SendAsync(_channels[member].CreateCallInvoker(), send, needsLeader, cancellationToken);
+        }
+        catch (RpcException) when (cancellationToken.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(cancellationToken);
+        }
+        catch (RpcException e)
+        {
+            throw FailOver(member, EtcdFaults.Translate(e, isCommit));
+        }
+    }
+
+    /// <summary>Reads a key range.</summary>
+    /// <exception cref="RowStoreException">The request failed.</exception>
+    public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
+        => SendAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options), isCommit: false, cancellationToken);
+
+    /// <summary>Watches for changes on one member until it fails or loses its leader.</summary>
+    /// <exception cref="RowStoreException">The watch failed or was closed.</exception>
+    public async IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var member = Choose();
+        var invoker = _channels[member].CreateCallInvoker();
+        using var call = new Watch.WatchClient(invoker).Watch(await GetWatchHeadersAsync(member, invoker, cancellationToken), cancellationToken: cancellationToken);
+        for (var isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                if (isFirst)
+                {
+                    await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = request }, cancellationToken);
+                }
+
+                if (!await call.ResponseStream.MoveNext(cancellationToken))
+                {
+                    throw new RowStoreException(RowStoreFault.Unavailable, "etcd closed the watch stream.");
+                }
+            }
+            catch (RpcException) when (cancellationToken.IsCancellationRequested)
+            {
+                throw new OperationCanceledException(cancellationToken);
+            }
+            catch (RpcException e)
+            {
+                throw FailOver(member, EtcdFaults.Translate(e, isCommit: false));
+            }
+
+            yield return call.ResponseStream.Current;
+        }
+    }
+
+    /// <summary>Sends a request to every member. The result is null for each member that fails.</summary>
+    public async Task<ImmutableArray<T?>> SendToAllAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken)
+        where T : class
+        => [.. await Task.WhenAll(_channels.Select(async channel =>
+        {
+            try
+            {
+                return (T?)await SendAsync(channel.CreateCallInvoker(), send, needsLeader: false, cancellationToken);
+            }
+            catch (RpcException)
+            {
+                return null;
+            }
+        }))];
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (var channel in _channels)
+        {
+            channel.Dispose();
+        }
+    }
+
+    private async Task<T> SendAsync<T>(CallInvoker member, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool needsLeader, CancellationToken cancellationToken)
+    {
+        var deadline = _time.GetUtcNow().UtcDateTime + RequestTimeout;
+        while (true)
+        {
+            var headers = await _login.GetHeadersAsync(member, needsLeader, deadline, cancellationToken);
+            try
+            {
+                using var call = send(member, new CallOptions(headers, deadline, cancellationToken));
+                return await call;
+            }
+            catch (RpcException e) when (_login.TryInvalidateToken(e, headers))
+            {
+                // The request had no effect. Retry with a new token.
+            }
+        }
+    }
+
+    private async ValueTask<Grpc.Core.Metadata?> GetWatchHeadersAsync(int member, CallInvoker invoker, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _login.GetHeadersAsync(invoker, needsLeader: true, _time.GetUtcNow().UtcDateTime + RequestTimeout, cancellationToken);
+        }
+        catch (RpcException e)
+        {
+            throw FailOver(member, EtcdFaults.Translate(e, isCommit: false));
+        }
+    }
+
+    private RowStoreException FailOver(int member, RowStoreException fault)
+    {
+        if (fault.Fault is RowStoreFault.Unavailable or RowStoreFault.Unknown)
+        {
+            Interlocked.CompareExchange(ref _current, (member + 1) % _channels.Length, member);
+            Interlocked.Exchange(ref _failedOverAt, _time.GetTimestamp());
+        }
+
+        return fault;
+    }
+
+    private int Choose()
+    {
+        var (member, failedOverAt) = (Volatile.Read(ref _current), Interlocked.Read(ref _failedOverAt));
+        if (member != 0 && _time.GetElapsedTime(failedOverAt) > FailbackInterval && Interlocked.CompareExchange(ref _failedOverAt, _time.GetTimestamp(), failedOverAt) == failedOverAt)
+        {
+            // Probe in the background so that requests do not wait for an unavailable member.
+            _ = TryFailBackAsync(member);
+        }
+
+        return member;
+    }
+
+    private async Task TryFailBackAsync(int member)
+    {
+        try
+        {
+            var status = await SendAsync(
+                _channels[0].CreateCallInvoker(), (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), needsLeader: true, CancellationToken.None);
+            if (status.Leader != 0)
+            {
+                Interlocked.CompareExchange(ref _current, 0, member);
+            }
+        }
+        catch (Exception e) when (e is RpcException or ObjectDisposedException)
+        {
+            // The probe is retried later.
+        }
+    }
+
+    private static SocketsHttpHandler Connect(EtcdOptions options)
+    {
+        var handler = new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, EnableMultipleHttp2Connections = true, InitialHttp2StreamWindowSize = 8 << 20, KeepAlivePingDelay = KeepAliveInterval, KeepAlivePingTimeout = KeepAliveInterval };
+        if (options.Tls is { } tls)
+        {
+            handler.SslOptions = tls;
+        }
+
+        return handler;
+    }
+}

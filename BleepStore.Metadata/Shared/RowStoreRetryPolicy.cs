@@ -1,0 +1,100 @@
+using System.Security.Cryptography;
+
+namespace BleepStore.Metadata.Shared;
+
+/// <summary>
+/// Retries database requests with exponential backoff and jitter until a timeout. If the database is unavailable for a full timeout, a circuit
+/// breaker limits each later request to one attempt until a request succeeds.
+/// </summary>
+internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
+{
+    private const int JitterSteps = 1000;
+    private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);
+
+    private readonly TimeProvider _time = time;
+    private readonly TimeSpan _timeout = timeout;
+    private long _lastSuccess;
+    private long _circuitOpenedAt;
+
+    /// <summary>Runs a read, retrying transient failures until the timeout.</summary>
+    public async ValueTask<T> ReadAsync<T>(Func<CancellationToken, ValueTask<T>> read, CancellationToken cancellationToken)
+    {
+        for (var attempt = Begin(); ;)
+        {
+            try
+            {
+                var found = await read(cancellationToken);
+                attempt.Succeed();
+                return found;
+            }
+            catch (RowStoreException e) when (attempt.ShouldRetry(e))
+            {
+                await Task.Delay(attempt.NextDelay(), _time, cancellationToken);
+            }
+            catch (RowStoreException e)
+            {
+                // A failed read has no side effects, so its outcome is never unknown.
+                throw ToPublic(e, outcomeUnknown: false);
+            }
+        }
+    }
+
+    /// <summary>Starts the retry timer for an operation.</summary>
+    public Attempt Begin() => new(this);
+
+    /// <summary>Translates a row store failure to the public metadata exception.</summary>
+    public static IOException ToPublic(RowStoreException e, bool outcomeUnknown)
+        => outcomeUnknown ? new MetadataUnavailableException(e.Message, outcomeUnknown, e) : e.Fault switch
+        {
+            RowStoreFault.Full => new MetadataFullException(e.Message, e),
+            RowStoreFault.Throttled => new MetadataBusyException(e.Message),
+            _ => new MetadataUnavailableException(e.Message, outcomeUnknown, e),
+        };
+
+    /// <summary>The retry state of one operation.</summary>
+    internal sealed class Attempt(RowStoreRetryPolicy retries)
+    {
+        private readonly long _started = retries._time.GetTimestamp();
+        private TimeSpan _delay = InitialDelay;
+
+        private bool HasTime => retries._time.GetElapsedTime(_started) < retries._timeout;
+
+        // The circuit stays open while requests keep failing, and closes after one timeout without a failure.
+        private bool IsCircuitOpen => Volatile.Read(ref retries._circuitOpenedAt) is not 0 and var since && retries._time.GetElapsedTime(since) < retries._timeout;
+
+        public bool ShouldRetry(RowStoreException e)
+        {
+            if (e.Fault is RowStoreFault.Rejected or RowStoreFault.Full)
+            {
+                return false;
+            }
+
+            if (HasTime && !IsCircuitOpen)
+            {
+                return true;
+            }
+
+            if (e.Fault != RowStoreFault.Throttled && Volatile.Read(ref retries._lastSuccess) < _started)
+            {
+                Volatile.Write(ref retries._circuitOpenedAt, retries._time.GetTimestamp());
+            }
+
+            return false;
+        }
+
+        /// <summary>Records a success and closes the circuit.</summary>
+        public void Succeed()
+        {
+            Volatile.Write(ref retries._lastSuccess, retries._time.GetTimestamp());
+            Volatile.Write(ref retries._circuitOpenedAt, 0);
+        }
+
+        public TimeSpan NextDelay()
+        {
+            var pause = _delay;
+            _delay = pause + pause < MaxDelay ? pause + pause : MaxDelay;
+            return pause * (0.5 + (RandomNumberGenerator.GetInt32(JitterSteps) / (double)JitterSteps));
+        }
+    }
+}

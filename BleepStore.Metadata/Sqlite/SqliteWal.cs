@@ -1,0 +1,115 @@
+using BleepStore.Metadata.Files;
+using SQLitePCL;
+
+namespace BleepStore.Metadata.Sqlite;
+
+/// <summary>Detects a missing write-ahead log (WAL) and makes the WAL durable after a crash.</summary>
+/// <remarks>
+/// A database copied without its WAL looks valid but is stale or empty. To detect this, a "WAL needed" flag is set before each checkpoint and cleared
+/// by the next commit, which stays in the WAL. The flag therefore appears set only if the main file is read without its WAL. A full checkpoint by any
+/// program clears it.
+/// </remarks>
+/// <param name="database">The writer connection.</param>
+/// <param name="isMarked">Whether the flag is set in the main file. The commit that cleared it may have been lost.</param>
+internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
+{
+    /// <summary>SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE.</summary>
+    private const int NoCheckpointOnClose = 1006;
+
+    private bool _isMarked = isMarked;
+
+    /// <summary>Returns whether the "WAL needed" flag is set in the main file.</summary>
+    public static bool IsNeededBy(string path)
+    {
+        if (new FileInfo(path) is not { Exists: true, Length: > 0, LinkTarget: null })
+        {
+            return false;
+        }
+
+        try
+        {
+            using var database = SqliteDatabase.OpenImmutable(path);
+            return database.QueryInt64("SELECT is_needed FROM journal") != 0;
+        }
+        catch (SqliteException)
+        {
+            // An older format, an interrupted checkpoint or a foreign file. The normal open handles each case.
+            return false;
+        }
+    }
+
+    /// <summary>Throws if the database needs a WAL that is missing.</summary>
+    /// <exception cref="MetadataFormatException">The WAL is missing.</exception>
+    public static void CheckPresent(string path)
+    {
+        if (!SqliteDatabase.HasWal(path) && IsNeededBy(path))
+        {
+            throw new MetadataFormatException(
+                $"{path} is missing its write-ahead log {PathOf(path)}, which holds the latest commits. Copy both files while the server is stopped, or use bleepstore backup.");
+        }
+    }
+
+    /// <summary>After an unclean shutdown, makes the WAL durable and evicts the main file from the page cache.</summary>
+    /// <remarks>The WAL still contains all pages from a failed or interrupted checkpoint, so the next checkpoint rewrites them.</remarks>
+    public static void Recover(string path)
+    {
+        if (!SqliteDatabase.HasWal(path))
+        {
+            return;
+        }
+
+        InheritedFile.EvictFromPageCache(path);
+        try
+        {
+            InheritedFile.ReplaceWithDurableCopy(PathOf(path));
+        }
+        catch (IOException error) when (FileCalls.IsFull(error))
+        {
+            // There is no space for a copy, so use the on-disk content. Anything missing from it was never acknowledged.
+            InheritedFile.EvictFromPageCache(PathOf(path));
+        }
+    }
+
+    /// <summary>Sets or clears the "WAL needed" flag. The next checkpoint or commit syncs the change.</summary>
+    public void Mark(bool isNeeded)
+    {
+        _isMarked |= isNeeded;
+        database.Execute("PRAGMA synchronous=NORMAL");
+        try
+        {
+            database.Execute(isNeeded ? "UPDATE journal SET is_needed = 1" : "UPDATE journal SET is_needed = 0");
+            _isMarked = isNeeded;
+        }
+        catch (SqliteException error) when (error.IsFull)
+        {
+            // Deletes and checkpoints must still work on a full disk.
+        }
+        finally
+        {
+            database.Execute("PRAGMA synchronous=FULL");
+        }
+    }
+
+    /// <summary>Clears the flag before the connection closes. If that fails, prevents SQLite from deleting the WAL.</summary>
+    public void Close()
+    {
+        try
+        {
+            if (_isMarked)
+            {
+                Mark(isNeeded: false);
+            }
+        }
+        catch (SqliteException)
+        {
+            // The disk failed, or the schema does not have the flag yet.
+        }
+
+        if (_isMarked)
+        {
+            raw.sqlite3_db_config(database.Handle, NoCheckpointOnClose, 1, out _);
+        }
+    }
+
+    private static string PathOf(string path) => path + "-wal";
+}

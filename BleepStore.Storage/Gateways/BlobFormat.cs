@@ -1,0 +1,53 @@
+using System.Buffers.Binary;
+using BleepStore.Storage.Checksums;
+
+namespace BleepStore.Storage.Gateways;
+
+/// <summary>The format of a blob at a provider: a sequence of independently verifiable chunks.</summary>
+internal abstract class BlobFormat
+{
+    /// <summary>The number of data bytes per chunk. The last chunk may be shorter.</summary>
+    public abstract int DataSize { get; }
+
+    /// <summary>The number of checksum bytes after each chunk's data.</summary>
+    public abstract int ChecksumSize { get; }
+
+    /// <summary>The stored size of a full chunk.</summary>
+    public int StoredChunkSize => DataSize + ChecksumSize;
+
+    /// <summary>Converts a data length to the stored length.</summary>
+    public long StoredLength(long length) => length + ((length + DataSize - 1) / DataSize * ChecksumSize);
+
+    /// <summary>Verifies a chunk's content and position against its checksum.</summary>
+    public abstract bool IsValid(long chunk, ReadOnlySpan<byte> stored);
+}
+
+/// <summary>Frames with checksums, see <see cref="FrameLayout"/>.</summary>
+/// <param name="checksumSeed">The blob id that seeds the checksums. A server-side copy keeps the id of its source.</param>
+internal sealed class FramedFormat(BlobId checksumSeed) : BlobFormat
+{
+    public BlobId ChecksumSeed => checksumSeed;
+
+    public override int DataSize => FrameLayout.DataSize;
+
+    public override int ChecksumSize => FrameLayout.ChecksumSize;
+
+    public override bool IsValid(long chunk, ReadOnlySpan<byte> stored) => FrameLayout.IsValid(checksumSeed, chunk, stored);
+}
+
+/// <summary>Unmodified data that other programs can read. The metadata holds a little-endian CRC-32C for each MiB.</summary>
+internal sealed class PlainFormat(ReadOnlyMemory<byte> checksums) : BlobFormat
+{
+    /// <summary>The number of bytes covered by each checksum.</summary>
+    public const int ChunkSize = 1 << 20;
+
+    public ReadOnlyMemory<byte> Checksums => checksums;
+
+    public override int DataSize => ChunkSize;
+
+    public override int ChecksumSize => 0;
+
+    public override bool IsValid(long chunk, ReadOnlySpan<byte> stored)
+        => (chunk + 1) * sizeof(uint) <= checksums.Length
+            && BinaryPrimitives.ReadUInt32LittleEndian(checksums.Span[(int)(chunk * sizeof(uint))..]) == Crc32C.Append(0, stored);
+}

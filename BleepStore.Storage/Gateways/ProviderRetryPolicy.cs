@@ -1,0 +1,147 @@
+using System.Security.Cryptography;
+
+namespace BleepStore.Storage.Gateways;
+
+/// <summary>Timeout and retry settings for provider requests.</summary>
+internal sealed record ProviderTimeouts
+{
+    /// <summary>The maximum number of attempts per request.</summary>
+    public int Attempts { get; init; } = 5;
+
+    /// <summary>The initial retry delay. It doubles with each attempt and is reduced by up to 50% jitter.</summary>
+    public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A request times out when no data is sent or received for this long.</summary>
+    public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>The timeout for a server-side copy, which sends no data until it completes.</summary>
+    public TimeSpan Copy { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>How long requests from a killed process may remain in flight.</summary>
+    public TimeSpan InFlightGrace { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The total time after which a request is no longer retried.</summary>
+    public TimeSpan Total { get; init; } = TimeSpan.FromSeconds(40);
+}
+
+/// <summary>Runs provider requests with timeouts and retries, and translates failures to storage exceptions.</summary>
+internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeouts timeouts, TimeProvider time)
+{
+    public ProviderTimeouts Timeouts => timeouts;
+
+    /// <summary>Runs a request, retrying transient failures.</summary>
+    /// <param name="request">Makes one attempt.</param>
+    /// <param name="body">The request body, which is rewound for each attempt.</param>
+    /// <param name="limit">The idle timeout, or null for the default.</param>
+    /// <param name="attempts">The maximum number of attempts, or null for the default.</param>
+    /// <exception cref="ProviderFaultException">The object is missing, already exists, or does not contain the range.</exception>
+    /// <exception cref="StorageUnavailableException">The provider is unavailable or rejected the request.</exception>
+    /// <exception cref="StorageFullException">The provider is out of space.</exception>
+    public async Task<T> RunAsync<T>(
+        Func<CancellationToken, Task<T>> request, CancellationToken cancellationToken, Part? body = null, TimeSpan? limit = null, int? attempts = null)
+    {
+        var started = time.GetTimestamp();
+        for (var attempt = 1; ; attempt++)
+        {
+            using var stall = new CancellationTokenSource(limit ?? timeouts.Idle, time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(stall.Token, cancellationToken);
+            if (body is not null)
+            {
+                body.Position = 0;
+                body.Progress = () => TryExtend(stall);
+            }
+
+            ProviderFault fault;
+            Exception cause;
+            try
+            {
+                return await request(linked.Token);
+            }
+            catch (Exception e)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                cause = e;
+                fault = stall.IsCancellationRequested ? new(FaultKind.Transient, "the request timed out") : provider.Classify(e);
+            }
+
+            if (fault.Kind is not (FaultKind.Throttled or FaultKind.Transient) || attempt >= (attempts ?? timeouts.Attempts) || time.GetElapsedTime(started) >= timeouts.Total)
+            {
+                throw ToException(fault, attempt, cause);
+            }
+
+            await BackOffAsync(attempt, cancellationToken);
+        }
+    }
+
+    /// <summary>Runs a request that returns no value.</summary>
+    public Task RunAsync(Func<CancellationToken, Task> request, CancellationToken cancellationToken, Part? body = null, TimeSpan? limit = null, int? attempts = null)
+        => RunAsync(
+            async token =>
+            {
+                await request(token);
+                return true;
+            },
+            cancellationToken,
+            body,
+            limit,
+            attempts);
+
+    /// <summary>Waits before the next attempt.</summary>
+    /// <param name="attempt">The number of failed attempts so far.</param>
+    public Task BackOffAsync(int attempt, CancellationToken cancellationToken)
+        => Task.Delay(timeouts.RetryDelay * Math.Pow(2, attempt - 1) * RandomNumberGenerator.GetInt32(50, 101) / 100, time, cancellationToken);
+
+    /// <summary>Waits for in-flight requests from an earlier process to reach the provider.</summary>
+    public Task WaitForInFlightRequestsAsync(CancellationToken cancellationToken) => Task.Delay(timeouts.InFlightGrace, time, cancellationToken);
+
+    /// <summary>Reads up to <paramref name="maximumBytes"/> of an object. Returns null if it does not exist.</summary>
+    public async Task<byte[]?> ReadSmallObjectAsync(string name, int maximumBytes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RunAsync(
+                async token =>
+                {
+                    using var content = await provider.GetAsync(name, 0, maximumBytes, token);
+                    var bytes = new byte[maximumBytes];
+                    var length = await content.Stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, token);
+                    return bytes[..length];
+                },
+                cancellationToken);
+        }
+        catch (ProviderFaultException e) when (e.Kind is FaultKind.NotFound or FaultKind.OutOfRange)
+        {
+            return e.Kind == FaultKind.NotFound ? null : [];
+        }
+    }
+
+    public IOException ToException(ProviderFault fault, int attempts, Exception? cause) => fault.Kind switch
+    {
+        FaultKind.NotFound or FaultKind.Exists or FaultKind.OutOfRange => new ProviderFaultException(fault, attempts, cause),
+        FaultKind.Full => new StorageFullException($"{provider.Location} is out of space: {fault.Message}", cause),
+        FaultKind.Throttled => new StorageUnavailableException($"{provider.Location} is throttling requests: {fault.Message}", isThrottled: true, cause),
+        FaultKind.Transient => new StorageUnavailableException($"{provider.Location} cannot be reached: {fault.Message}", isThrottled: false, cause),
+        _ => new StorageUnavailableException($"{provider.Location} rejected the request: {fault.Message}", isThrottled: false, cause) { IsPermanent = true },
+    };
+
+    // The SDK may still read the body after its attempt was abandoned and the token source disposed.
+    private void TryExtend(CancellationTokenSource stall)
+    {
+        try
+        {
+            stall.CancelAfter(timeouts.Idle);
+        }
+        catch (ObjectDisposedException)
+        {
+        }
+    }
+}
+
+/// <summary>Thrown when a provider object is missing, already exists, or does not contain the requested range.</summary>
+/// <param name="attempts">The number of attempts made. If greater than 1, an earlier attempt may have caused the condition.</param>
+internal sealed class ProviderFaultException(ProviderFault fault, int attempts, Exception? cause) : IOException(fault.Message, cause)
+{
+    public FaultKind Kind { get; } = fault.Kind;
+
+    public int Attempts { get; } = attempts;
+}

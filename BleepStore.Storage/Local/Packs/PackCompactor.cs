@@ -1,0 +1,136 @@
+namespace BleepStore.Storage.Local.Packs;
+
+/// <summary>
+/// A rate-limited background task that measures packs from earlier boots, deletes empty packs and compacts those that are more than half wasted.
+/// </summary>
+internal sealed class PackCompactor : IAsyncDisposable
+{
+    private static readonly TimeSpan PauseBetweenPacks = TimeSpan.FromMilliseconds(10);
+
+    private readonly PackDirectory _directory;
+    private readonly PackOptions _options;
+    private readonly TimeProvider _time;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Task _loop;
+    private long _compactions;
+
+    public PackCompactor(PackDirectory directory, PackOptions options, TimeProvider time)
+    {
+        _directory = directory;
+        _options = options;
+        _time = time;
+        _loop = options.UpkeepInterval is { } interval && !directory.IsReadOnly ? RunAsync(interval, _stop.Token) : Task.CompletedTask;
+    }
+
+    /// <summary>Packs compacted so far.</summary>
+    public long Compactions => Volatile.Read(ref _compactions);
+
+    /// <summary>Runs one pass over all packs.</summary>
+    public async Task PassAsync(CancellationToken cancellationToken)
+    {
+        foreach (var pack in _directory.All())
+        {
+            try
+            {
+                await MaintainAsync(pack, cancellationToken);
+            }
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+            {
+                // Continue with the other packs and retry this one on the next pass.
+            }
+            catch (Exception exception) when (exception is not OperationCanceledException)
+            {
+                // An unexpected error would recur and block the remaining packs, so skip this pack from now on.
+                pack.SkipCompaction = true;
+                throw;
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _loop;
+        _stop.Dispose();
+    }
+
+    private async Task RunAsync(TimeSpan interval, CancellationToken cancellationToken)
+    {
+        await Task.Yield();
+        try
+        {
+            while (true)
+            {
+                await TryPassAsync(cancellationToken);
+                await Task.Delay(interval, _time, cancellationToken);
+            }
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+        }
+    }
+
+    private async Task TryPassAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await PassAsync(cancellationToken);
+        }
+#pragma warning disable CA1031 // The failing pack is now skipped; compaction must continue for the rest.
+        catch (Exception exception) when (exception is not OperationCanceledException)
+#pragma warning restore CA1031
+        {
+        }
+    }
+
+    private async Task MaintainAsync(Pack pack, CancellationToken cancellationToken)
+    {
+        if (pack.IsActive || pack.SkipCompaction)
+        {
+            return;
+        }
+
+        if (pack.Usage is null)
+        {
+            await _directory.SyncThreads.RunAsync(static pack => pack.ReadTable(), pack);
+            await Task.Delay(PauseBetweenPacks, _time, cancellationToken);
+        }
+
+        if (pack.Usage is { Live: 0 })
+        {
+            await _directory.SyncThreads.RunAsync(static pack => pack.RemoveIfEmpty(), pack);
+        }
+        else if (pack.Usage is { IsWorthCompacting: true })
+        {
+            await CompactAsync(pack, cancellationToken);
+        }
+    }
+
+    private async Task CompactAsync(Pack pack, CancellationToken cancellationToken)
+    {
+        using var source = pack.Lease();
+        // Both files exist until the rename, and the copy needs up to LiveBytes of space.
+        if (source?.Header is null || _directory.FreeBytes - pack.Usage!.LiveBytes < _options.UpkeepFreeBytes)
+        {
+            return;
+        }
+
+        var table = pack.TableOf(source);
+        using var copy = new PackCopy(_directory, pack, source, [.. table.ToArray().Where(static entry => !entry.IsDead)]);
+        while (!copy.IsComplete && !copy.IsCorrupt)
+        {
+            long before = copy.CopiedBytes;
+            await _directory.SyncThreads.RunAsync(static copy => copy.CopyStride(), copy);
+            await Task.Delay(TimeSpan.FromSeconds((copy.CopiedBytes - before) / (double)_options.UpkeepBytesPerSecond), _time, cancellationToken);
+        }
+
+        if (copy.IsCorrupt)
+        {
+            pack.SkipCompaction = true;
+            return;
+        }
+
+        await _directory.SyncThreads.RunAsync(static copy => copy.Publish(), copy);
+        Interlocked.Increment(ref _compactions);
+    }
+}

@@ -1,5 +1,0 @@
-namespace BleepStore.Tests.Api;
-
-/// <summary>Tests that count what the whole process allocates: nothing else may run beside them.</summary>
-[CollectionDefinition(nameof(Alone), DisableParallelization = true)]
-public sealed class Alone;

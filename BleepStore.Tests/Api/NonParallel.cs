@@ -1,0 +1,5 @@
+namespace BleepStore.Tests.Api;
+
+/// <summary>Tests that count what the whole process allocates: nothing else may run beside them.</summary>
+[CollectionDefinition(nameof(NonParallel), DisableParallelization = true)]
+public sealed class NonParallel;

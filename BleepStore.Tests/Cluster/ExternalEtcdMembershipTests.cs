@@ -1,0 +1,167 @@
+using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
+using BleepStore.Metadata.Etcd;
+using BleepStore.Metadata.Etcd.Api;
+using BleepStore.Tests.Metadata.Servers;
+using Google.Protobuf;
+
+namespace BleepStore.Tests.Cluster;
+
+/// <summary>Who takes part in a cluster is a list in an etcd that somebody else runs, here a real one.</summary>
+public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
+{
+    private static readonly ClusterPeer[] Peers = [.. "abcdefg".Select(static (id, index) => new ClusterPeer(id.ToString(), "10.0.0." + (char)('1' + index), 9100))];
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly List<string> _ended = [];
+    private readonly List<ExternalEtcdMembership> _memberships = [];
+    private EtcdServer _server = null!;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync() => _server = await EtcdServer.StartForClusterAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var membership in _memberships)
+            membership.Dispose();
+        await _server.DisposeAsync();
+        _directory.Dispose();
+    }
+
+    [Fact]
+    public async Task Machines_that_start_at_once_make_one_cluster_and_one_that_comes_back_is_the_same()
+    {
+        var all = await Task.WhenAll(Peers.Select(peer => JoinAsync(peer, Peers)));
+        var members = (await all[0].FindAsync(Token))!.Value;
+        members.Select(member => member.Peer).ShouldBe(Peers);
+        members.ShouldAllBe(member => member.HasStarted && !member.IsLearner);
+        members.DistinctBy(member => member.MemberId).Count().ShouldBe(Peers.Length);
+
+        await JoinAsync(Peers[3], Peers);
+        (await all[0].FindAsync(Token))!.Value.ShouldBe(members);
+        _ended.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_machine_has_to_be_let_in_learns_first_and_ends_when_it_is_taken_out()
+    {
+        var first = await JoinAsync(Peers[0], [Peers[0]]);
+        (await RefusalAsync(Peers[1], [Peers[1]])).ShouldContain("bleepstore cluster add 10.0.0.2:9100");
+        await first.AddAsync(Peers[1] with { Id = "" }, Token);
+        (await first.FindAsync(Token))!.Value.Count(member => !member.HasStarted).ShouldBe(1);
+
+        var second = await JoinAsync(Peers[1], [Peers[1]]);
+        var member = (await first.FindAsync(Token))!.Value[1];
+        (member.Peer, member.HasStarted, member.IsLearner).ShouldBe((Peers[1], true, true));
+        await first.TryPromoteAsync(member, Token);
+        member = (await second.FindAsync(Token))!.Value[1];
+        member.IsLearner.ShouldBeFalse();
+        (await RefusalAsync(Peers[2] with { Id = "b" }, [])).ShouldContain("bleepstore cluster replace b 10.0.0.3:9100");
+
+        await first.RemoveAsync(member, Token);
+        _ended.ShouldBeEmpty();
+        await second.FindAsync(Token);
+        _ended.ShouldHaveSingleItem().ShouldContain("removed from the cluster");
+        (await RefusalAsync(Peers[1], [])).ShouldContain("cluster add");
+        _ended.Count.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task An_emptied_machine_is_a_new_one_and_whoever_still_runs_in_its_place_ends()
+    {
+        var machines = await Task.WhenAll(Peers[..3].Select(peer => JoinAsync(peer, Peers[..3])));
+        var former = (await machines[0].FindAsync(Token))!.Value[2];
+        Directory.Delete(SettingsOf(Peers[2], []).Directory, recursive: true);
+        await JoinAsync(Peers[2], Peers[..3]);
+        var member = (await machines[0].FindAsync(Token))!.Value[2];
+        member.MemberId.ShouldNotBe(former.MemberId);
+        (member.Peer, member.HasStarted, member.IsLearner).ShouldBe((Peers[2], true, true));
+
+        await machines[2].FindAsync(Token);
+        _ended.ShouldHaveSingleItem().ShouldContain("removed from the cluster");
+    }
+
+    [Fact]
+    public async Task A_store_of_its_own_makes_a_cluster_anew_until_all_of_it_is_there_but_takes_no_other_ones_place()
+    {
+        var first = await JoinAsync(Peers[0], [Peers[0]], bringsStore: true);
+        await PutAsync("bleepstore-cluster/log/commit");
+        await JoinAsync(Peers[0], [Peers[0]], bringsStore: true);
+        (await CountAsync("bleepstore-cluster/log/")).ShouldBe(0);
+
+        (await RefusalAsync(Peers[1], [Peers[1]], bringsStore: true)).ShouldContain("cluster.etcd.prefix");
+        (await first.FindAsync(Token))!.Value.ShouldHaveSingleItem().Peer.ShouldBe(Peers[0]);
+    }
+
+    [Fact]
+    public async Task An_etcd_that_lost_the_cluster_is_not_believed()
+    {
+        (await RefusalAsync(Peers[0], Peers[..3], hasBlobs: true)).ShouldContain("Restore etcd from a backup");
+        (await CountAsync("bleepstore-cluster/")).ShouldBe(0);
+        (await JoinAsync(Peers[0], [Peers[0]])).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public async Task An_etcd_that_others_use_is_refused()
+    {
+        await PutAsync("registry/pods/web");
+        (await RefusalAsync(Peers[0], [])).ShouldBe("A cluster requires a dedicated etcd, but the one at cluster.etcd.endpoints contains the unrelated key registry/pods/web.");
+        (await CountAsync("bleepstore-cluster/")).ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task An_etcd_that_takes_no_large_requests_is_refused()
+    {
+        await using var small = await EtcdServer.StartAsync();
+        (await RefusalAsync(Peers[0], [], etcd: small)).ShouldContain("--max-request-bytes 16777216");
+    }
+
+    private async Task<ExternalEtcdMembership> JoinAsync(ClusterPeer self, ClusterPeer[] configured, bool bringsStore = false)
+    {
+        var membership = Open(self, configured, _server);
+        await membership.JoinAsync(hasBlobs: false, bringsStore, TimeProvider.System, static _ => { }, Token);
+        return membership;
+    }
+
+    /// <summary>What a machine says that waits.</summary>
+    private async Task<string> RefusalAsync(ClusterPeer self, ClusterPeer[] configured, bool hasBlobs = false, bool bringsStore = false, EtcdServer? etcd = null)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        var said = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var joining = Open(self, configured, etcd ?? _server).JoinAsync(hasBlobs, bringsStore, TimeProvider.System, line => said.TrySetResult(line), end.Token);
+        (await Task.WhenAny(said.Task, joining)).ShouldBe(said.Task);
+        await end.CancelAsync();
+        await joining.ShouldThrowAsync<OperationCanceledException>();
+        return await said.Task;
+    }
+
+    private ExternalEtcdMembership Open(ClusterPeer self, ClusterPeer[] configured, EtcdServer etcd)
+    {
+        var membership = new ExternalEtcdMembership(SettingsOf(self, configured), new EtcdOptions([etcd.Endpoint], "bleepstore-cluster/"), _ended.Add);
+        lock (_memberships)
+            _memberships.Add(membership);
+        return membership;
+    }
+
+    private ClusterSettings SettingsOf(ClusterPeer self, ClusterPeer[] configured) => new()
+    {
+        Self = self,
+        Others = [.. configured.Where(peer => peer != self)],
+        BindHost = "127.0.0.1",
+        Directory = Path.Join(_directory.Path, self.Addr.Replace(':', '-')),
+        Secret = "",
+    };
+
+    private async Task PutAsync(string key)
+        => await AskAsync(new RequestOp { RequestPut = new PutRequest { Key = ByteString.CopyFromUtf8(key) } });
+
+    private async Task<int> CountAsync(string prefix)
+        => (await AskAsync(new RequestOp { RequestRange = new RangeRequest { Key = ByteString.CopyFromUtf8(prefix), RangeEnd = ByteString.CopyFromUtf8(prefix + "~") } })).Responses[0].ResponseRange.Kvs.Count;
+
+    private async Task<TxnResponse> AskAsync(RequestOp operation)
+    {
+        using var members = new EtcdFailoverClient(new EtcdOptions([_server.Endpoint]), TimeProvider.System);
+        return await members.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(new TxnRequest { Success = { operation } }, options), isCommit: false, Token);
+    }
+}

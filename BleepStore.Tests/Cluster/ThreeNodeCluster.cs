@@ -1,0 +1,71 @@
+using System.Globalization;
+using BleepStore.Tests.Processes;
+
+namespace BleepStore.Tests.Cluster;
+
+/// <summary>Three processes with folders of their own that serve one store together, each with its etcd.</summary>
+internal sealed class ThreeNodeCluster : IAsyncDisposable
+{
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("bleepstore-cluster-");
+
+    private readonly int[] _ports = FindFreePorts();
+
+    public ServerProcess[] Servers { get; private set; } = [];
+
+    public static async Task<ThreeNodeCluster> StartAsync(CancellationToken cancellationToken)
+    {
+        RequireEtcd();
+        var machines = new ThreeNodeCluster();
+        for (var index = 0; index < 3; index++)
+            Directory.CreateDirectory(machines.FolderOf(index));
+
+        // None is ready before a majority is.
+        machines.Servers = await Task.WhenAll(Enumerable.Range(0, 3).Select(index => ServerProcess.StartAsync(
+            new ServerProcessOptions { DataDirectory = machines.FolderOf(index), Environment = machines.SettingsOf(index) }, cancellationToken)));
+        return machines;
+    }
+
+    /// <summary>Skips the test where there is none.</summary>
+    public static void RequireEtcd()
+    {
+        if (!File.Exists("/usr/bin/etcd"))
+            TestRequirement.Missing("There is no /usr/bin/etcd: install the package etcd-server.");
+    }
+
+    public string FolderOf(int machine) => Path.Combine(_data.FullName, string.Create(CultureInfo.InvariantCulture, $"n{machine}"));
+
+    /// <summary>Where the others reach a machine.</summary>
+    public string AddressOf(int machine) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_ports[machine]}");
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var server in Servers)
+            await server.DisposeAsync();
+        _data.Delete(recursive: true);
+    }
+
+    /// <summary>The environment of a machine's server.</summary>
+    public Dictionary<string, string?> SettingsOf(int machine)
+    {
+        var settings = new Dictionary<string, string?>
+        {
+            ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0",
+            ["BLEEPSTORE__METADATA__SQLITE__PATH"] = null,
+            ["BLEEPSTORE__CLUSTER__ENABLED"] = "true",
+            ["BLEEPSTORE__CLUSTER__NODE_ID"] = string.Create(CultureInfo.InvariantCulture, $"n{machine}"),
+            ["BLEEPSTORE__CLUSTER__SECRET"] = new string('s', 32),
+            ["BLEEPSTORE__CLUSTER__BIND_ADDR"] = "127.0.0.1",
+            ["BLEEPSTORE__CLUSTER__DATA_DIR"] = Path.Combine(FolderOf(machine), "cluster"),
+        };
+        for (var index = 0; index < _ports.Length; index++)
+        {
+            settings[string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__CLUSTER__PEERS__{index}__ID")] = string.Create(CultureInfo.InvariantCulture, $"n{index}");
+            settings[string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__CLUSTER__PEERS__{index}__ADDR")] = AddressOf(index);
+        }
+
+        return settings;
+    }
+
+    /// <summary>Allocates three consecutive ports per node and returns each node's first port.</summary>
+    public static int[] FindFreePorts() => [TestPorts.Allocate(3), TestPorts.Allocate(3), TestPorts.Allocate(3)];
+}

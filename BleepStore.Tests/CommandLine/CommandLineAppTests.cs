@@ -1,0 +1,101 @@
+using BleepStore.Api.Server.CommandLine;
+
+namespace BleepStore.Tests.CommandLine;
+
+/// <summary>What a user sees of the command before it serves: help, version, and one line and an exit code for every mistake.</summary>
+public sealed class CommandLineAppTests
+{
+    [Theory]
+    [InlineData("--prot", "9000")]
+    [InlineData("server")]
+    [InlineData("--port")]
+    [InlineData("--port", "1", "--port", "2")]
+    [InlineData("serve", "--prot")]
+    [InlineData("serve", "--prot", "9000")]
+    [InlineData("serve", "/a", "/b")]
+    [InlineData("fsck", "/a", "--data", "/b")]
+    public async Task A_wrong_command_line_is_one_line_and_ends_with_2(params string[] arguments)
+    {
+        var (exitCode, output, errors) = await RunAsync(arguments);
+        exitCode.ShouldBe(2);
+        output.ShouldBeEmpty();
+        errors.ShouldStartWith("bleepstore: ");
+        errors.ShouldContain("bleepstore --help");
+        errors.Trim().ShouldNotContain('\n');
+    }
+
+    [Theory]
+    [InlineData("--port", "abc", "bleepstore: server.port = abc (--port): must be a port number from 0 (any free port) to 65535.")]
+    [InlineData("--log-level", "loud", "bleepstore: logging.level = loud (--log-level): must be trace or debug or info")]
+    [InlineData("--log-format", "xml", "bleepstore: logging.format = xml (--log-format): must be text or json.")]
+    [InlineData("--max-object-size", "0", "bleepstore: server.max_object_size = 0 (--max-object-size): must be a size from 1 to 5GiB")]
+    [InlineData("--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: no such file.")]
+    public async Task A_wrong_value_is_one_line_and_ends_with_2(string option, string value, string line)
+    {
+        foreach (var arguments in new[] { new[] { option, value }, ["serve", option, value], ["serve", $"{option}={value}"] })
+        {
+            var (exitCode, _, errors) = await RunAsync(arguments);
+            exitCode.ShouldBe(2);
+            errors.TrimEnd().Split('\n').ShouldHaveSingleItem().ShouldStartWith(line);
+        }
+    }
+
+    [Theory]
+    [InlineData("fsck", "/nowhere/at-all")]
+    [InlineData("scrub", "--data", "/nowhere/at-all")]
+    [InlineData("--checkout", "/elsewhere", "fsck", "/nowhere/at-all")]
+    public async Task The_data_folder_is_one_argument(params string[] arguments)
+    {
+        var (exitCode, _, errors) = await RunAsync(arguments);
+        exitCode.ShouldBe(4);
+        errors.TrimEnd().ShouldBe("bleepstore: There is no store: /nowhere/at-all/metadata.db does not exist.");
+    }
+
+    [Theory]
+    [InlineData("bleepstore: user needs a command.", "user")]
+    [InlineData("bleepstore: unknown command user lst; did you mean list? Available commands: list, create, show, delete, key, group, policy (see bleepstore user --help)", "user", "lst")]
+    [InlineData("bleepstore: unknown command user policy frob. Available commands: list, put, delete, attach, detach (see bleepstore user policy --help)", "user", "policy", "frob")]
+    [InlineData("bleepstore: key needs a command. Available commands: show, rotate (see bleepstore key --help)", "key")]
+    public async Task A_wrong_or_missing_verb_is_told_with_those_that_there_are(string line, params string[] arguments)
+    {
+        var (exitCode, output, errors) = await RunAsync(arguments);
+        exitCode.ShouldBe(2);
+        output.ShouldBeEmpty();
+        errors.TrimEnd().ShouldStartWith(line);
+        errors.TrimEnd().ShouldNotContain('\n');
+    }
+
+    [Fact]
+    public async Task The_version_is_one_line()
+    {
+        var (exitCode, output, _) = await RunAsync("--version");
+        exitCode.ShouldBe(0);
+        output.Trim().ShouldMatch(@"^bleepstore \d+\.\d+\.\d+$");
+    }
+
+    [Fact]
+    public async Task The_help_names_every_option_and_exit_code()
+    {
+        var (exitCode, output, _) = await RunAsync("--help");
+        exitCode.ShouldBe(0);
+        foreach (var option in new ServeOptions().All)
+        {
+            output.ShouldContain(option.Name);
+        }
+
+        foreach (var code in (int[])[
+            ExitCodes.Success, ExitCodes.Failure, ExitCodes.Usage, ExitCodes.AddressUnavailable, ExitCodes.StoreUnavailable, ExitCodes.DurabilityLost,
+            ExitCodes.DamageFound, ExitCodes.Interrupted])
+        {
+            output.ShouldMatch($@"(?m)^\s+{code}\s+\S");
+        }
+    }
+
+    private static async Task<(int ExitCode, string Output, string Errors)> RunAsync(params string[] arguments)
+    {
+        using var output = new StringWriter();
+        using var errors = new StringWriter();
+        var exitCode = await CommandLineApp.RunAsync(arguments, new Dictionary<string, string>(), output, errors);
+        return (exitCode, output.ToString(), errors.ToString());
+    }
+}

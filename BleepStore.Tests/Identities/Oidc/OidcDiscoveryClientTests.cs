@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using BleepStore.Api.Authentication.Identities.Oidc;
+using BleepStore.Events.Http;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Tests.Identities.Oidc;
+
+/// <summary>Where providers' documents are fetched from, and whose certificates are believed.</summary>
+public sealed class OidcDiscoveryClientTests
+{
+    private const string Owner = "owner";
+
+    private static readonly OidcDiscoveryClient Documents = new(new OidcSettings(Owner, []));
+
+    [Fact]
+    public async Task Only_who_runs_the_store_may_have_this_machine_asked()
+    {
+        await using var provider = await TestProvider.StartAsync();
+        var registered = new OidcProvider(provider.Url);
+        (await Documents.FetchKeySetAsync(Owner, registered)).ShouldContain("first");
+        await ShouldFailAsync(Documents, "tenant", registered, WebIdentityFault.Invalid);
+        await ShouldFailAsync(Documents, "tenant", new OidcProvider(provider.Url.Replace("http:", "https:", StringComparison.Ordinal)), WebIdentityFault.Unreachable);
+        (await new OidcDiscoveryClient(new OidcSettings(Owner, ["127.0.0.1"])).FetchKeySetAsync("tenant", registered)).ShouldContain("first");
+        provider.Fetches.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task Keys_elsewhere_on_this_machine_are_not_asked_for()
+    {
+        await using var provider = await TestProvider.StartAsync();
+        await using var other = await TestProvider.StartAsync();
+        provider.KeysUrl = other.KeysUrl;
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityFault.Invalid);
+        provider.KeysUrl = other.KeysUrl.Replace("http:", "https:", StringComparison.Ordinal);
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityFault.Unreachable);
+        other.Fetches.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_certificate_that_no_authority_knows_needs_its_thumbprint()
+    {
+        using var authority = Authority();
+        using var server = Server(authority);
+        await using var provider = await TestProvider.StartAsync([server]);
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityFault.Invalid);
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url) { Thumbprints = [new string('0', 40)] }, WebIdentityFault.Invalid);
+        (await Documents.FetchKeySetAsync(Owner, new OidcProvider(provider.Url) { Thumbprints = [server.Thumbprint.ToLowerInvariant()] })).ShouldContain("first");
+    }
+
+    [Fact]
+    public void A_thumbprint_of_an_authority_vouches_for_what_it_signed_and_not_for_what_is_sent_beside_it()
+    {
+        using var authority = Authority();
+        using var impostor = Authority();
+        using var server = Server(authority);
+        using var forged = Server(impostor);
+        using var sent = new X509Chain();
+        sent.ChainPolicy.ExtraStore.Add(authority);
+        ImmutableArray<string> registered = [authority.Thumbprint.ToLowerInvariant()];
+
+        ProviderCertificate.IsValid(server, sent, SslPolicyErrors.RemoteCertificateChainErrors, registered).ShouldBeTrue();
+        ProviderCertificate.IsValid(forged, sent, SslPolicyErrors.RemoteCertificateChainErrors, registered).ShouldBeFalse();
+        ProviderCertificate.IsValid(server, sent, SslPolicyErrors.RemoteCertificateNameMismatch, registered).ShouldBeFalse();
+        ProviderCertificate.IsValid(server, sent, SslPolicyErrors.RemoteCertificateChainErrors, []).ShouldBeFalse();
+    }
+
+    [Theory]
+    [InlineData("8.8.8.8", true)]
+    [InlineData("2606:4700::1111", true)]
+    [InlineData("127.0.0.1", false)]
+    [InlineData("10.1.2.3", false)]
+    [InlineData("172.31.0.1", false)]
+    [InlineData("192.168.1.1", false)]
+    [InlineData("100.64.0.1", false)]
+    [InlineData("169.254.169.254", false)]
+    [InlineData("0.0.0.0", false)]
+    [InlineData("::", false)]
+    [InlineData("::1", false)]
+    [InlineData("::ffff:10.0.0.1", false)]
+    [InlineData("64:ff9b::a00:1", false)]
+    [InlineData("fd00::1", false)]
+    [InlineData("fe80::1", false)]
+    public void Inner_addresses_are_told_from_public_ones(string address, bool isPublic) => PublicAddresses.Contains(IPAddress.Parse(address)).ShouldBe(isPublic);
+
+    private static async Task ShouldFailAsync(OidcDiscoveryClient documents, string account, OidcProvider provider, WebIdentityFault fault)
+        => (await Should.ThrowAsync<WebIdentityException>(() => documents.FetchKeySetAsync(account, provider))).Fault.ShouldBe(fault);
+
+    private static X509Certificate2 Authority()
+    {
+        using var key = RSA.Create(2048);
+        var request = new CertificateRequest("CN=authority of test", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, pathLengthConstraint: 0, critical: true));
+        var now = TimeProvider.System.GetUtcNow();
+        return request.CreateSelfSigned(now.AddDays(-1), now.AddDays(2));
+    }
+
+    private static X509Certificate2 Server(X509Certificate2 authority)
+    {
+        using var key = RSA.Create(2048);
+        var request = new CertificateRequest("CN=idp", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddIpAddress(IPAddress.Loopback);
+        request.CertificateExtensions.Add(names.Build());
+        var now = TimeProvider.System.GetUtcNow();
+        using var certificate = request.Create(authority, now.AddHours(-1), now.AddDays(1), [1, 2, 3, 4]);
+        return certificate.CopyWithPrivateKey(key);
+    }
+}

@@ -1,0 +1,54 @@
+using BleepStore.Metadata.Etcd;
+using BleepStore.Metadata.Etcd.Api;
+using BleepStore.Metadata.Shared;
+using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Processes;
+using Google.Protobuf;
+
+namespace BleepStore.Tests.Metadata;
+
+/// <summary>Which member of etcd is asked while the nearest one is away.</summary>
+public sealed class EtcdFailoverClientTests
+{
+    private static readonly ByteString Key = ByteString.CopyFromUtf8("who");
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task One_request_finds_the_first_member_silent_and_no_other_does_until_it_answers_again()
+    {
+        await using var first = await EtcdServer.StartAsync();
+        await using var second = await EtcdServer.StartAsync();
+        await NameAsync(first, "first");
+        await NameAsync(second, "second");
+        // gRPC deadlines are absolute, so the fake clock starts at the real time.
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        using var members = new EtcdFailoverClient(new EtcdOptions([first.Endpoint, second.Endpoint]), time);
+        (await AskAsync(members)).ShouldBe("first");
+
+        first.Send(ProcessSignal.Stop);
+        (await Should.ThrowAsync<RowStoreException>(() => AskAsync(members))).Fault.ShouldBe(RowStoreFault.Unavailable);
+        time.SetUtcNow(TimeProvider.System.GetUtcNow());
+        for (var i = 0; i < 5; i++)
+        {
+            (await AskAsync(members)).ShouldBe("second");
+            time.Advance(TimeSpan.FromMinutes(1));
+        }
+
+        first.Send(ProcessSignal.Continue);
+        await TestTimeout.UntilAsync(async () =>
+        {
+            time.Advance(TimeSpan.FromMinutes(1));
+            return await AskAsync(members) == "first";
+        });
+    }
+
+    private static async Task NameAsync(EtcdServer server, string name)
+    {
+        using var members = new EtcdFailoverClient(new EtcdOptions([server.Endpoint]), TimeProvider.System);
+        var request = new TxnRequest { Success = { new RequestOp { RequestPut = new PutRequest { Key = Key, Value = ByteString.CopyFromUtf8(name) } } } };
+        await members.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: true, Token);
+    }
+
+    private static async Task<string> AskAsync(EtcdFailoverClient members) => (await members.RangeAsync(new RangeRequest { Key = Key }, Token)).Kvs.ShouldHaveSingleItem().Value.ToStringUtf8();
+}

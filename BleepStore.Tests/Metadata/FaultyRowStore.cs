@@ -1,0 +1,110 @@
+using BleepStore.Metadata.Shared;
+
+namespace BleepStore.Tests.Metadata;
+
+/// <summary>
+/// A database in memory that several stores share, at the end of a bad line: some commits are refused, and of others the request or the answer gets lost, or the request arrives when
+/// nobody waits for it any more.
+/// </summary>
+/// <param name="seed">Decides what happens.</param>
+/// <param name="isBad">True for all of that; else only time passes.</param>
+internal sealed class FaultyRowStore(int seed, bool isBad)
+{
+    private readonly Lock _gate = new();
+    private readonly Random _random = new(seed);
+    private readonly SortedDictionary<RowKey, ReadOnlyMemory<byte>> _rows = [];
+    private HeadRow? _head;
+
+    public IRowStore Open() => new Connection(this);
+
+    private int Next(int end)
+    {
+        lock (_gate)
+        {
+            return _random.Next(end);
+        }
+    }
+
+    private long? Apply(RowCommit commit)
+    {
+        lock (_gate)
+        {
+            if (commit.ExpectedVersion != (_head?.Version ?? 0))
+            {
+                return null;
+            }
+
+            foreach (var (key, change) in commit.Changes)
+            {
+                if (change.Value is { } value)
+                {
+                    _rows[key] = value;
+                }
+                else
+                {
+                    _rows.Remove(key);
+                }
+            }
+
+            _head = new HeadRow((_head?.Version ?? 0) + 1, commit.Head);
+            return _head.Version;
+        }
+    }
+
+    private async ValueTask<long?> TryCommitAsync(RowCommit commit)
+    {
+        await Task.Delay(Next(3), CancellationToken.None);
+        switch (isBad ? Next(60) : 60)
+        {
+            case 0:
+                throw new RowStoreException(RowStoreFault.Unavailable, "refused");
+            case 1:
+                throw new RowStoreException(RowStoreFault.Unknown, "lost");
+            case 2:
+                Apply(commit);
+                throw new RowStoreException(RowStoreFault.Unknown, "its answer got lost");
+            case 3:
+                _ = Task.Delay(5 + Next(30), CancellationToken.None).ContinueWith(_ => Apply(commit), TaskScheduler.Default);
+                throw new RowStoreException(RowStoreFault.Unknown, "late");
+            default:
+                return Apply(commit);
+        }
+    }
+
+    private sealed class Connection(FaultyRowStore database) : IRowStore
+    {
+        public string Name => "unsteady";
+
+        public RowLimits Limits { get; } = new(RowsPerCommit: 500, BytesPerCommit: 1 << 20, BytesPerRow: 1 << 20, InlineBytes: 0);
+
+        public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
+        {
+            lock (database._gate)
+            {
+                return ValueTask.FromResult(database._head);
+            }
+        }
+
+        public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
+        {
+            await Task.Yield();
+            lock (database._gate)
+            {
+                return [.. keys.Select(key => new FoundRow(database._rows.TryGetValue(key, out var value) ? (ReadOnlyMemory<byte>?)value : null))];
+            }
+        }
+
+        public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        {
+            lock (database._gate)
+            {
+                StoredRow[] found = [.. database._rows.Where(row => row.Key.CompareTo(from) >= 0 && row.Key.CompareTo(to) < 0).Take(limit).Select(row => new StoredRow(row.Key, row.Value))];
+                return ValueTask.FromResult(new RowPage(found, found.Length == limit));
+            }
+        }
+
+        public ValueTask<long?> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken) => database.TryCommitAsync(commit);
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+}

@@ -1,0 +1,59 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Shared;
+
+namespace BleepStore.Tests.Metadata;
+
+/// <summary>Callers wait for a database that fails for a moment, and not for one that is known to be gone.</summary>
+public sealed class RowStoreRetryPolicyTests
+{
+    private readonly ObservedTimeProvider _time = new(DateTimeOffset.UnixEpoch.AddYears(50));
+    private readonly RowStoreRetryPolicy _retries;
+    private int _asked;
+
+    public RowStoreRetryPolicyTests() => _retries = new RowStoreRetryPolicy(_time, TimeSpan.FromSeconds(3));
+
+    [Fact]
+    public async Task One_that_was_gone_for_as_long_as_callers_wait_is_asked_once_by_the_next_until_it_answers()
+    {
+        (await AskAsync(answers: false)).ShouldBe(3);
+        (await AskAsync(answers: false)).ShouldBe(1);
+        (await AskAsync(answers: true)).ShouldBe(1);
+        (await AskAsync(answers: false)).ShouldBe(3);
+    }
+
+    [Fact]
+    public async Task A_failure_of_long_ago_says_nothing()
+    {
+        await AskAsync(answers: false);
+        _time.Advance(TimeSpan.FromMinutes(1));
+        (await AskAsync(answers: false)).ShouldBe(3);
+    }
+
+    private async Task<int> AskAsync(bool answers)
+    {
+        _asked = 0;
+        var asking = _retries.ReadAsync(
+            _ =>
+            {
+                _asked++;
+                _time.Advance(TimeSpan.FromSeconds(1));
+                return answers ? ValueTask.FromResult(true) : throw new RowStoreException(RowStoreFault.Unavailable, "gone");
+            },
+            TestContext.Current.CancellationToken).AsTask();
+        await TestTimeout.UntilAsync(() =>
+        {
+            // Skip the backoff between attempts.
+            if (_time.WaitingTimers > 0)
+            {
+                _time.Advance(TimeSpan.FromMilliseconds(100));
+            }
+
+            return asking.IsCompleted;
+        });
+        if (!answers)
+            await Should.ThrowAsync<MetadataUnavailableException>(async () => await asking);
+        else
+            (await asking).ShouldBeTrue();
+        return _asked;
+    }
+}

@@ -1,0 +1,64 @@
+using BleepStore.Emulators;
+using BleepStore.Tests.Metadata.Servers;
+
+[assembly: AssemblyFixture(typeof(SharedServers))]
+
+namespace BleepStore.Tests.Metadata.Servers;
+
+/// <summary>One server of each kind for all tests that do not stop it: started by the first that asks, and stopped when all have ended.</summary>
+public sealed class SharedServers : IAsyncDisposable
+{
+    private static readonly StartedOnce<PostgresServer> Postgres = new(() => PostgresServer.StartAsync(isDurable: false, CancellationToken.None));
+    private static readonly StartedOnce<DynamoServer> Dynamo = new(() => DynamoServer.StartAsync());
+    private static readonly StartedOnce<EtcdServer> Etcd = new(EtcdServer.StartAsync);
+    private static readonly StartedOnce<NodeEmulator> Cosmos = new(NodeEmulator.StartCosmosAsync);
+    private static readonly StartedOnce<NodeEmulator> Firestore = new(NodeEmulator.StartFirestoreAsync);
+    private static readonly StartedOnce<NodeEmulator> Azurite = new(NodeEmulator.StartAzuriteAsync);
+
+    /// <summary>PostgreSQL; each store takes a schema of its own.</summary>
+    internal static Task<PostgresServer> GetPostgresAsync() => Postgres.GetAsync();
+
+    /// <summary>DynamoDB's API; each store takes a table of its own.</summary>
+    internal static Task<DynamoServer> GetDynamoAsync() => Dynamo.GetAsync();
+
+    /// <summary>etcd; each store takes a prefix of its own.</summary>
+    internal static Task<EtcdServer> GetEtcdAsync() => Etcd.GetAsync();
+
+    /// <summary>Cosmos DB's API; each store takes a container of its own.</summary>
+    internal static Task<NodeEmulator> GetCosmosAsync() => Cosmos.GetAsync();
+
+    /// <summary>Firestore's API; each store takes a collection of its own.</summary>
+    internal static Task<NodeEmulator> GetFirestoreAsync() => Firestore.GetAsync();
+
+    /// <summary>The Azure Blob Storage emulator. Each fixture creates its own container.</summary>
+    internal static Task<NodeEmulator> GetAzuriteAsync() => Azurite.GetAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await Postgres.DisposeAsync();
+        await Dynamo.DisposeAsync();
+        await Etcd.DisposeAsync();
+        await Cosmos.DisposeAsync();
+        await Firestore.DisposeAsync();
+        await Azurite.DisposeAsync();
+    }
+
+    private sealed class StartedOnce<T>(Func<Task<T>> start) : IAsyncDisposable
+        where T : IAsyncDisposable
+    {
+        private readonly Lock _lock = new();
+        private Task<T>? _server;
+
+        public Task<T> GetAsync()
+        {
+            lock (_lock)
+                return _server ??= Task.Run(start);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            if (_server is { IsCompletedSuccessfully: true } server)
+                await (await server).DisposeAsync();
+        }
+    }
+}
