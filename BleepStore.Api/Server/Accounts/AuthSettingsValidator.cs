@@ -10,6 +10,7 @@ namespace BleepStore.Api.Server.Accounts;
 /// <summary>Checks the <c>auth</c> settings against the stored credentials before startup applies them. Writes nothing.</summary>
 internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options)
 {
+    /// <summary>Rejects settings that are unsafe to apply to this store.</summary>
     /// <exception cref="ConfigurationException">Applying the settings would expose the store or lock out an account.</exception>
     public async Task ValidateAsync(CancellationToken cancellationToken)
     {
