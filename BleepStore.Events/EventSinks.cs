@@ -44,13 +44,13 @@ public sealed record SinkSetting(string Name, string? Default, string Allowed, F
 {
     public bool IsRequired { get; init; }
 
-    /// <summary>True where the value may hold a secret, such as an address with a password.</summary>
+    /// <summary>Whether the value may contain a secret, such as an address with a password.</summary>
     public bool IsSecret { get; init; }
 }
 
 /// <summary>The validated settings of a sink, with defaults applied.</summary>
 public sealed class SinkSettings(IReadOnlyDictionary<string, string> values)
 {
-    /// <summary>The value, or null where it is not set and has no default.</summary>
+    /// <summary>The value, or null if it is not set and has no default.</summary>
     public string? this[string name] => values.GetValueOrDefault(name);
 }

@@ -9,9 +9,9 @@ internal static class AgedStoreTargets
     private const double ReadsPerSecond = 1000;
 
     private const string Idle = "GET 1 KiB, idle store";
-    private const string Maximum = "PUT 1 KiB, as fast as it goes";
-    private const string Read = "GET 1 KiB while half of that is written";
-    private const string Write = "PUT 1 KiB at half of that";
+    private const string Maximum = "PUT 1 KiB, maximum rate";
+    private const string Read = "GET 1 KiB under write load";
+    private const string Write = "PUT 1 KiB, half the maximum rate";
 
     public static TargetGroup Group { get; } = new(
         "aged",

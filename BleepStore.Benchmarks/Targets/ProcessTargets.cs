@@ -7,8 +7,8 @@ namespace BleepStore.Benchmarks.Targets;
 internal static class ProcessTargets
 {
     private const string Start = "start";
-    private const string Loaded = "the end of the load";
-    private const string Rest = "twelve seconds after";
+    private const string Loaded = "immediately after load";
+    private const string Rest = "12 seconds after load";
     private const string Upload = "PUT 1 GiB";
 
     // The server checks whether it is idle every five seconds.

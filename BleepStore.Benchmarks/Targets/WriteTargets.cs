@@ -21,11 +21,11 @@ internal static class WriteTargets
         new("put-1k", async context =>
             [
                 context.Store(Put1K, "put", Small(context.Scale)),
-                await context.BaselineAsync("rows with bodies", "inline", "put", Small(context.Scale)),
+                await context.BaselineAsync("bare SQLite inserts", "inline", "put", Small(context.Scale)),
                 .. context.Peer("peer PUT 1 KiB", "put", Small(context.Scale)),
             ],
             [
-                PerformanceTarget.AtLeast("PUT 1 KiB vs. bare SQLite inserts", 0.7, Metric.Rate(Put1K), Metric.Rate("rows with bodies")),
+                PerformanceTarget.AtLeast("PUT 1 KiB vs. bare SQLite inserts", 0.7, Metric.Rate(Put1K), Metric.Rate("bare SQLite inserts")),
                 PeerTargets.CephAtLeast("PUT 1 KiB vs. Ceph", 8, Metric.Rate(Put1K), Metric.Rate("peer PUT 1 KiB")),
                 PeerTargets.MinioAtLeast("PUT 1 KiB vs. MinIO, which does not sync", 4, Metric.Rate(Put1K), Metric.Rate("peer PUT 1 KiB")),
             ]),
@@ -38,10 +38,10 @@ internal static class WriteTargets
         new("put-64k", async context =>
             [
                 context.Store(Put64K, "put", Middle(context.Scale)),
-                await context.FileStoreAsync("the same without packs", "put", Middle(context.Scale)),
-                await context.BaselineAsync("bare, a durable file each", "file", "put", Middle(context.Scale)),
+                await context.FileStoreAsync("PUT 64 KiB, packing disabled", "put", Middle(context.Scale)),
+                await context.BaselineAsync("bare durable file writes", "file", "put", Middle(context.Scale)),
             ],
-            [PerformanceTarget.AtLeast("PUT 64 KiB, packed vs. one file per object", 2, Metric.Rate(Put64K), Metric.Rate("the same without packs"))]),
+            [PerformanceTarget.AtLeast("PUT 64 KiB, packed vs. one file per object", 2, Metric.Rate(Put64K), Metric.Rate("PUT 64 KiB, packing disabled"))]),
         new("put-1m", async context =>
             [
                 context.Store(Put1M, "put", Medium(context.Scale)),

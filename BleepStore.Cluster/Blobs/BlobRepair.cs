@@ -16,7 +16,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
 {
     private const int MaxConcurrentPulls = 8;
 
-    // What a pass costs grows with the store: while a machine is away it goes on without end.
+    // Passes repeat while a node is unavailable, and their cost grows with the store. Wait this multiple of a pass's duration before retrying.
     private const int ShareOfTime = 10;
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
@@ -26,16 +26,16 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
     private long _asked;
     private long _done;
 
-    /// <summary>The last pass after which nothing was missing that was there when it was asked for.</summary>
+    /// <summary>The number of the last pass that left no replicas to fetch. It covers all blobs that existed when it was requested.</summary>
     public long CompletedPass => Interlocked.Read(ref _done);
 
     /// <summary>The number of referenced blobs that every node reported as absent in the last pass.</summary>
     public int LostBlobs { get; private set; }
 
-    /// <summary>A machine that will be gone, whose share the others take over; empty for none.</summary>
+    /// <summary>The ID of a node being removed, whose replicas move to the remaining nodes, or an empty string.</summary>
     public string Leaving { get; set; } = "";
 
-    /// <summary>Wants a pass; the answer is its number.</summary>
+    /// <summary>Requests a repair pass and returns its number.</summary>
     public long RequestPass()
     {
         var pass = Interlocked.Increment(ref _asked);
@@ -47,7 +47,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
         return pass;
     }
 
-    /// <summary>Makes a pass now and whenever one is wanted, and repeats one that could not do all.</summary>
+    /// <summary>Runs a pass at startup and on each request, and retries incomplete passes.</summary>
     public async Task RunAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
         var lastLogged = "";
@@ -92,7 +92,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
         }
     }
 
-    /// <summary>Makes one pass: how many blobs came, how many are missing still, and how many lie here that could not be dropped yet.</summary>
+    /// <summary>Runs one pass. Returns the number of replicas fetched, still missing, and surplus but not yet safe to delete.</summary>
     private async Task<(int Pulled, int Missing, int Extra)> RunPassAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
         var present = new BlobIdSet();
@@ -134,7 +134,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
                 });
             foreach (var owner in absent)
             {
-                // A machine that is away keeps the rows of what was deleted since, and nobody misses its bytes.
+                // Deleted blobs keep their owner rows while a node is unavailable. Do not count them as missing.
                 missing += await garbage.ContainsAsync(owner, cancellationToken) ? 0 : 1;
             }
 
@@ -153,18 +153,18 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
         return (pulled, missing, extra);
     }
 
-    /// <summary>Removes a copy that stood in for others, once they have theirs; false while that is not known.</summary>
+    /// <summary>Deletes a surplus replica once all assigned nodes have the blob. Returns false if that cannot be confirmed.</summary>
     private async Task<bool> TryDropAsync(BlobId id, CancellationToken cancellationToken)
     {
         if (Leaving.Length > 0)
         {
-            // Its share is on its way; the next pass comes when it is gone.
+            // Keep surplus replicas during a handover. Another pass runs after the node is removed.
             return true;
         }
 
         try
         {
-            // This machine is none of them: without it, they are the same.
+            // The blob is not assigned to this node, so ranking only the peers gives the same placement.
             var places = BlobPlacement.Rank(id, findPeers(), static peer => peer.Peer)[..BlobPlacement.ReplicaCount];
             var lengths = await Task.WhenAll(places.Select(peer => peer.FindLengthAsync(id, cancellationToken)));
             if (!lengths.All(length => length is not null))
@@ -181,7 +181,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
         }
     }
 
-    /// <summary>Gets a blob from another machine: true when it did, false where there is nothing to do, null where one that does not answer may have it.</summary>
+    /// <summary>Fetches a blob from a peer. Returns true if it was fetched, false if there is nothing to fetch, or null if an unreachable peer may have it.</summary>
     private async Task<bool?> TryPullAsync(BlobId id, CancellationToken cancellationToken)
     {
         if (await local.FindLengthAsync(id, cancellationToken) is not null)
@@ -190,7 +190,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
             return false;
         }
 
-        // Where all answer and none has it, it was deleted in the meantime.
+        // If every peer responds and none has the blob, it was either deleted or lost.
         bool? isNew = false;
         foreach (var peer in BlobPlacement.Rank(id, findPeers(), static peer => peer.Peer))
         {

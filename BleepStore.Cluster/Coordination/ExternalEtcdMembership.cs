@@ -160,7 +160,7 @@ internal sealed class ExternalEtcdMembership : IMembership
             // An earlier conversion was interrupted. No other node can have joined, so it is safe to start over.
             await (members is [var only] && only.MemberId == own
                 ? ClearAsync(cancellationToken)
-                : throw new IOException($"This node has a store of its own, but etcd already has a cluster under {_prefix}. Choose another cluster.etcd.prefix, or move the local store away."));
+                : throw new IOException($"This node has a standalone store, but etcd already has a cluster under {_prefix}. Choose another cluster.etcd.prefix, or move the local store away."));
             (members, version) = ([], 0);
         }
 

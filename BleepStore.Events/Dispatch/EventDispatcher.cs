@@ -60,7 +60,7 @@ public sealed class EventDispatcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Delivers until cancelled.</summary>
+    /// <summary>Delivers events until canceled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
         => await Task.WhenAll([.. _targets.Select(target => target.RunAsync(cancellationToken)), WatchAsync(cancellationToken)]);
 

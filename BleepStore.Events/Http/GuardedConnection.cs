@@ -16,7 +16,7 @@ internal static class GuardedConnection
             throw new IOException($"{host.Host} does not resolve to an allowed address.");
         }
 
-#pragma warning disable CA2000 // The stream takes it over.
+#pragma warning disable CA2000 // The stream takes ownership of the socket.
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
 #pragma warning restore CA2000
         try

@@ -70,7 +70,7 @@ public sealed record TakeDeadLetters : MetadataCommand<int>
 {
     public required ImmutableArray<(long Sequence, int Ordinal)> Letters { get; init; }
 
-    /// <summary>True to send them again; false to drop them.</summary>
+    /// <summary>True to requeue the dead letters; false to discard them.</summary>
     public required bool SendsAgain { get; init; }
 
     /// <inheritdoc/>

@@ -40,7 +40,7 @@ internal static class ImportSteps
             ? current
             : transaction.FindVersion(bucketId, version.Key, version.VersionId);
 
-    /// <summary>Inserts a version at the position that its order gives it in the key's history.</summary>
+    /// <summary>Inserts a version into the key's history according to its order.</summary>
     public static void InsertVersion(this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ReadOnlyMemory<byte> inlineBody)
     {
         var objects = 0;

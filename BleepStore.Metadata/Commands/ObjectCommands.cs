@@ -12,7 +12,7 @@ public sealed record RetryIdentity(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(15);
 }
 
-/// <summary>Stores an object whose bytes are already durable.</summary>
+/// <summary>Stores an object whose data is already durable.</summary>
 public sealed record PutObject : MetadataCommand<WriteOutcome>
 {
     public required string Bucket { get; init; }

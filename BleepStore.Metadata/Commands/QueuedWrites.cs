@@ -4,7 +4,7 @@ using BleepStore.Metadata.RecordEncoding;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Stores queued writes as remembered-operation rows. The fingerprint field holds the serialized command until it runs.</summary>
+/// <summary>Stores queued writes as idempotency records. The fingerprint field holds the serialized command until it runs.</summary>
 internal static class QueuedWrites
 {
     /// <summary>The base order for queued writes. It exceeds any timestamp, so queued writes never expire.</summary>

@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>Deletes processed garbage rows and their blob, part and manifest rows. Callers pass at most 1,000 of each.</summary>
 public sealed record CollectGarbage : MetadataCommand<bool>
 {
-    /// <summary>Garbage rows that are finished.</summary>
+    /// <summary>The garbage rows that have been processed.</summary>
     public ImmutableArray<(long Sequence, int Ordinal)> Rows { get; init; } = [];
 
     /// <summary>Blobs that were deleted.</summary>

@@ -15,7 +15,7 @@ internal sealed record UpdateImportState : MetadataCommand<bool>
 
     /// <summary>
     /// The id that an unused database takes over, or null to keep its id. It changes together with the state, so a crash cannot leave an empty
-    /// database that passes for the exported store.
+    /// database that has the exported store's id.
     /// </summary>
     public string? StoreId { get; init; }
 

@@ -8,7 +8,7 @@ internal sealed record MemoryState
 {
     private static long None<T>(T value) => 0;
 
-    /// <summary>Sequence of the last command that wrote.</summary>
+    /// <summary>The sequence number of the last command that changed any rows.</summary>
     public long Sequence { get; init; }
 
     public long LastOrder { get; init; }
@@ -43,10 +43,10 @@ internal sealed record MemoryState
     /// <summary>Completed uploads by time.</summary>
     public OrderedMap<(long Number, string Text), string> CompletedByTime { get; init; } = new(NumberTextOrder.Instance, None);
 
-    /// <summary>Remembered operations by their id in hex.</summary>
+    /// <summary>Idempotency records by hex-encoded id.</summary>
     public OrderedMap<string, RememberedOperation> Operations { get; init; } = new(KeyOrder.Instance, _ => 256);
 
-    /// <summary>Remembered operations by order.</summary>
+    /// <summary>Idempotency records by order.</summary>
     public OrderedMap<(long Number, string Text), string> OperationsByOrder { get; init; } = new(NumberTextOrder.Instance, None);
 
     public OrderedMap<UInt128, BlobOwner> BlobOwners { get; init; } =

@@ -12,7 +12,7 @@ namespace BleepStore.Metadata.Memory;
 /// <param name="Bound">The kind of seek position. Stored rows always use the default.</param>
 internal readonly record struct RowKey(long BucketId, string Key, string UploadId = "", KeyBoundKind Bound = KeyBoundKind.At)
 {
-    /// <summary>Key of a version's row: newer ones come first.</summary>
+    /// <summary>Builds a version's row key. Newer versions sort first.</summary>
     public static RowKey OfVersion(long bucketId, string key, long order)
         => new(bucketId, key, (long.MaxValue - order).ToString("x16", CultureInfo.InvariantCulture));
 }
@@ -85,7 +85,7 @@ internal sealed class NumberTextOrder : IComparer<(long Number, string Text)>
     }
 }
 
-/// <summary>Walks rows of one bucket in a snapshot of a map.</summary>
+/// <summary>A cursor over one bucket's rows in a map snapshot.</summary>
 internal sealed class MapCursor<TRecord>(OrderedMap<RowKey, TRecord> map, long bucketId) : IKeyCursor<TRecord>
 {
     private int _index;
@@ -115,7 +115,7 @@ internal sealed class MapCursor<TRecord>(OrderedMap<RowKey, TRecord> map, long b
     private bool InBucket => _index < map.Count && map[_index].Key.BucketId == bucketId;
 }
 
-/// <summary>Walks the versions and delete markers of one bucket in a snapshot of their map.</summary>
+/// <summary>A cursor over one bucket's versions and delete markers in a map snapshot.</summary>
 internal sealed class MapVersionCursor(OrderedMap<RowKey, ObjectRecord> map, long bucketId) : IKeyCursor<ObjectRecord>
 {
     private readonly MapCursor<ObjectRecord> _rows = new(map, bucketId);

@@ -135,6 +135,6 @@ internal static class ContentEncoding
     /// <summary>Adds an item, creating the builder on first use.</summary>
     public static void Add<T>(ref ImmutableArray<T>.Builder? builder, T item) => (builder ??= ImmutableArray.CreateBuilder<T>(1)).Add(item);
 
-    /// <summary>The array that was built; empty when nothing was added.</summary>
+    /// <summary>Returns the added items, or an empty array if there are none.</summary>
     public static ImmutableArray<T> Finish<T>(ImmutableArray<T>.Builder? builder) => builder?.DrainToImmutable() ?? [];
 }

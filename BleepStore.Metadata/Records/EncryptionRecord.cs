@@ -23,7 +23,7 @@ public sealed record EncryptionRecord(EncryptionMode Mode, ReadOnlyMemory<byte> 
     /// <summary>Encryption context of SSE-KMS as the client sent it (base64 of JSON); null for none.</summary>
     public string? Context { get; init; }
 
-    /// <summary>True when the client asked for an S3 Bucket Key.</summary>
+    /// <summary>Whether the client requested an S3 Bucket Key.</summary>
     public bool BucketKeyEnabled { get; init; }
 
     /// <inheritdoc/>

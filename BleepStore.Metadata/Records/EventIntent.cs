@@ -60,8 +60,8 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
 /// <param name="Ordinal">Distinguishes events of one command.</param>
 /// <param name="Intent">The event details supplied by the request handler.</param>
 /// <param name="Bucket">Name of the bucket.</param>
-/// <param name="Key">Key of the object; empty for an event of a bucket.</param>
-/// <param name="Order">Order of the object version: the sequencer.</param>
+/// <param name="Key">Key of the object; empty for a bucket event.</param>
+/// <param name="Order">The order of the object version, used as the event sequencer.</param>
 /// <param name="VersionId">Version id of the object.</param>
 /// <param name="Size">Size of the object in bytes.</param>
 /// <param name="ETag">ETag of the object, without quotes.</param>

@@ -6,10 +6,10 @@ public enum GarbageKind
     /// <summary>One segment's bytes.</summary>
     Segment = 1,
 
-    /// <summary>All parts and the manifest of an upload that was aborted or whose object is gone.</summary>
+    /// <summary>All parts and the manifest of an upload that was aborted or whose object was deleted.</summary>
     Upload = 2,
 
-    /// <summary>The parts of a completed upload that Complete did not list.</summary>
+    /// <summary>The parts of a completed upload that the CompleteMultipartUpload request did not list.</summary>
     UnlistedParts = 3,
 
     /// <summary>The open uploads of a deleted bucket.</summary>

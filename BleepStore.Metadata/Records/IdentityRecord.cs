@@ -33,7 +33,7 @@ public sealed record IdentityRecord
     /// <summary>The unique id, such as <c>AIDA…</c> for a user or <c>AROA…</c> for a role. Never reused, even if the name is.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Begins and ends with a slash.</summary>
+    /// <summary>The IAM path, which begins and ends with a slash.</summary>
     public string Path { get; init; } = "/";
 
     public DateTimeOffset CreatedAt { get; init; }

@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Records;
 /// <summary>An in-progress multipart upload and the attributes of the object it will create.</summary>
 public sealed record UploadRecord
 {
-    /// <summary>Opaque to clients; sorts by initiation.</summary>
+    /// <summary>The upload id. It is opaque to clients and sorts by initiation time.</summary>
     public required string UploadId { get; init; }
 
     public required long BucketId { get; init; }
@@ -48,7 +48,7 @@ public sealed record PartRecord
 {
     public required string UploadId { get; init; }
 
-    /// <summary>1 to 10,000.</summary>
+    /// <summary>The part number, from 1 to 10,000.</summary>
     public required int PartNumber { get; init; }
 
     /// <summary>The plaintext size in bytes.</summary>
@@ -72,7 +72,7 @@ public sealed record PartRecord
 }
 
 /// <summary>An entry in a completed upload's manifest.</summary>
-/// <param name="PartNumber">1 to 10,000.</param>
+/// <param name="PartNumber">The part number, from 1 to 10,000.</param>
 /// <param name="Size">The plaintext size in bytes.</param>
 public readonly record struct ManifestPart(int PartNumber, long Size);
 

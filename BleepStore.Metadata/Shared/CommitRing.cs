@@ -1,8 +1,8 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Where servers hear of each other's commits at once, each commits what waits for it and names the next one: so they write as much as one of them would. Who wrote
-/// nothing lately is left out.
+/// Schedules commits round-robin when the database notifies servers of each commit. Each server commits one batch and reserves the next commit for its
+/// successor, which avoids conflicts. Servers that have not written recently are skipped.
 /// </summary>
 internal sealed class CommitRing(TimeProvider time) : ICommitTurns
 {
@@ -23,7 +23,7 @@ internal sealed class CommitRing(TimeProvider time) : ICommitTurns
         {
             if (!_seen.TryGetValue(writer.Id, out var seen) || seen.Batch != writer.Batch)
             {
-                // What was there at first sight may be long ago.
+                // The first batch observed may be old, so it does not count as recent activity.
                 _seen[writer.Id] = (writer.Batch, seen.Batch == 0 ? 0 : time.GetTimestamp());
             }
         }

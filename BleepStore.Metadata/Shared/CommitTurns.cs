@@ -1,11 +1,11 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Where several servers write, each commits for a while before the next one does: a change of turns costs reads. Who writes alone has no turns.
+/// Gives each contending server a time slice for its commits, because switching writers costs extra reads. A single writer makes no reservations.
 /// </summary>
 internal sealed class CommitTurns(TimeProvider time) : ICommitTurns
 {
-    /// <summary>Between two looks at whether another's turn is over.</summary>
+    /// <summary>The interval for polling whether another server's reservation has ended.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);
 
     private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(25);
@@ -17,7 +17,7 @@ internal sealed class CommitTurns(TimeProvider time) : ICommitTurns
     private long _began;
     private bool _hasToYield;
 
-    // How long the database takes for a small read.
+    // The latency of the last head read.
     private TimeSpan _readTime = TimeSpan.FromMilliseconds(1);
 
     /// <inheritdoc/>
@@ -40,7 +40,7 @@ internal sealed class CommitTurns(TimeProvider time) : ICommitTurns
     /// <inheritdoc/>
     public void Contend() => _contendedAt = time.GetTimestamp();
 
-    /// <summary>True while the others are to wait for this server's next commits.</summary>
+    /// <summary>Returns true if this server should also reserve the next commit.</summary>
     private bool Keeps()
     {
         if (_contendedAt == 0 || time.GetElapsedTime(_contendedAt) > ContentionLasts)

@@ -1,26 +1,26 @@
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Whose turn it is where several servers write. It decides nothing but who waits: a commit counts where the head is as its writer expected.</summary>
+/// <summary>Decides which server commits next. This affects only performance; the compare-and-swap on the head ensures correctness.</summary>
 internal interface ICommitTurns
 {
-    /// <summary>How long the one whose turn it is may commit nothing before that counts as over: who has nothing to write does not say so.</summary>
+    /// <summary>How long a reservation lasts without a commit. An idle server does not release its reservation.</summary>
     TimeSpan Silence { get; }
 
-    /// <summary>How many commits of others a server waits for before it writes out of turn: they may not know that it wants one.</summary>
+    /// <summary>How many commits by other servers to wait for before ignoring reservations. Those servers may not know that this one is waiting.</summary>
     int MostOthers { get; }
 
-    /// <summary>A head was read, which took some time.</summary>
+    /// <summary>Records a newly read head and the latency of the read.</summary>
     void Observe(SharedHead head, TimeSpan readTime);
 
-    /// <summary>Another server wrote in the same moment.</summary>
+    /// <summary>Records contention with another server.</summary>
     void Contend();
 
-    /// <summary>The server whose turn it was is silent.</summary>
+    /// <summary>Records that a server let its reservation expire.</summary>
     void Miss(long server);
 
-    /// <summary>For whom the commit after this one is reserved; 0 for anybody.</summary>
+    /// <summary>Returns the ID of the writer to reserve the next commit for, or 0 for no reservation.</summary>
     long ReserveFor(SharedHead next, long self);
 
-    /// <summary>A pause that lets others be first; null for none.</summary>
+    /// <summary>Returns and clears the pending delay that lets other servers commit first, or returns null if there is none.</summary>
     TimeSpan? TakeYield();
 }

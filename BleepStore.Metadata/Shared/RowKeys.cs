@@ -54,7 +54,7 @@ internal static class RowKeys
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _buffer;
 
-    /// <summary>True for kinds whose rows are read bucket by bucket.</summary>
+    /// <summary>Returns whether rows of this kind are scoped to a bucket.</summary>
     public static bool BelongsToBucket(RowKind kind) => kind is RowKind.Object or RowKind.Version or RowKind.VersionOrder or RowKind.Upload;
 
     public static RowKey First(RowKind kind) => Begin(kind).Build();
@@ -126,7 +126,7 @@ internal static class RowKeys
     /// <summary>Reads the numeric component at the given index after the kind byte.</summary>
     public static long NumberOf(RowKey key, int index = 0) => BinaryPrimitives.ReadInt64BigEndian(key.Bytes.AsSpan(1 + (index * NumberBytes)));
 
-    /// <summary>The id that follows the kind.</summary>
+    /// <summary>Reads the id that follows the kind byte.</summary>
     public static UInt128 IdOf(RowKey key) => BinaryPrimitives.ReadUInt128BigEndian(key.Bytes.AsSpan(1));
 
     /// <summary>Extracts the object key from an object, version or upload row key.</summary>

@@ -37,7 +37,7 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
     /// <summary>For a part, the key of its object or upload; otherwise empty.</summary>
     public string Key { get; init; } = "";
 
-    /// <summary>The bytes of the record's inline segment, where it has one.</summary>
+    /// <summary>The bytes of the record's inline segment, if any.</summary>
     public ReadOnlyMemory<byte> InlineBody { get; init; }
 
     /// <summary>The data segments that the record references.</summary>

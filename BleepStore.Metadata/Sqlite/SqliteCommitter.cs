@@ -44,7 +44,7 @@ internal sealed class SqliteCommitter
         new Thread(Run) { IsBackground = true, Name = "metadata committer" }.Start();
     }
 
-    /// <summary>Sequence of the last command that queries see.</summary>
+    /// <summary>The sequence number of the last command visible to queries.</summary>
     public long PublishedSequence => Volatile.Read(ref _published);
 
     /// <summary>Completes when the queue is closed and drained.</summary>

@@ -2,7 +2,7 @@ namespace BleepStore.Storage.Gateways;
 
 /// <summary>
 /// The provider operations on which <see cref="GatewayObjectStorage"/> builds a storage backend. Implementations are thread-safe and do not retry.
-/// They throw the provider SDK's exceptions, which <see cref="Classify"/> classifies.
+/// They throw the provider SDK's exceptions, which <see cref="Classify"/> maps to a fault kind.
 /// </summary>
 internal interface IBlobProvider : IAsyncDisposable
 {

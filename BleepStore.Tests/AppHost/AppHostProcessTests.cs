@@ -10,7 +10,7 @@ public sealed class AppHostProcessTests
     [Fact]
     public async Task The_users_own_secret_reaches_the_server_and_SIGKILL_leaves_nothing_running()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "What is left is read from /proc.");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to find leftover processes in /proc.");
         var data = Directory.CreateTempSubdirectory("bleepstore-apphost-");
         try
         {

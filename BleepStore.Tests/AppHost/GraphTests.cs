@@ -60,7 +60,7 @@ public sealed class GraphTests
         foreach (var program in (string[])["/usr/bin/redis-server", "/usr/lib/rabbitmq/bin/rabbitmq-server"])
         {
             if (!File.Exists(program))
-                TestRequirement.Missing($"There is no {program}: install the packages redis-server and rabbitmq-server.");
+                TestRequirement.Missing($"{program} was not found. Install the redis-server and rabbitmq-server packages.");
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
@@ -119,7 +119,7 @@ public sealed class GraphTests
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         limit.CancelAfter(GraphTimeout);
         if (!Directory.Exists("/usr/lib/postgresql"))
-            TestRequirement.Missing("There is no /usr/lib/postgresql: install the package postgresql.");
+            TestRequirement.Missing("/usr/lib/postgresql was not found. Install the postgresql package.");
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.BleepStore_AppHost>(
             ["--no-dashboard", "--profile=gateway", "--containers=false", "--s3:port=0", "--admin:port=0"], limit.Token);
         using var log = new GraphLog(builder.Services);
@@ -145,7 +145,7 @@ public sealed class GraphTests
     public async Task A_server_of_the_graph_serves_on_each_cloud()
     {
         if (!Directory.Exists(Path.Combine(RepositoryPaths.Root, "BleepStore.Emulators", "node", "node_modules")))
-            TestRequirement.Missing("The packages of BleepStore.Emulators/node are not installed: ./test.sh does so.");
+            TestRequirement.Missing("The npm packages in BleepStore.Emulators/node are missing. Run ./test.sh to install them.");
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         limit.CancelAfter(GraphTimeout);

@@ -34,7 +34,7 @@ internal sealed class ClientEndpoint : IAsyncDisposable
         if (Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_ENDPOINT") is { Length: > 0 } url)
         {
             if (overTls)
-                Assert.Skip("BLEEPSTORE_TEST_ENDPOINT names a server whose certificate is not ours to choose.");
+                Assert.Skip("Cannot configure the TLS certificate of the external server at BLEEPSTORE_TEST_ENDPOINT.");
             return new ClientEndpoint(
                 server: null,
                 new Uri(url),

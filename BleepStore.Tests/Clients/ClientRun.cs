@@ -43,7 +43,7 @@ internal sealed class ClientRun : IAsyncDisposable
             var check = await ToolProcess.RunAsync(
                 new ToolCommand("/bin/bash", "-c", client.Requires) { Environment = BareEnvironment(root) }, cancellationToken);
             if (check.ExitCode != 0)
-                TestRequirement.Missing($"The client {client.Name} is not installed here: {client.Package}.");
+                TestRequirement.Missing($"The {client.Name} client is not installed. Requires: {client.Package}.");
             return new ClientRun(client, await ClientEndpoint.StartAsync(root, client.OverTls, cancellationToken), root);
         }
         catch

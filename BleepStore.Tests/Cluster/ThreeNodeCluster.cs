@@ -29,7 +29,7 @@ internal sealed class ThreeNodeCluster : IAsyncDisposable
     public static void RequireEtcd()
     {
         if (!File.Exists("/usr/bin/etcd"))
-            TestRequirement.Missing("There is no /usr/bin/etcd: install the package etcd-server.");
+            TestRequirement.Missing("/usr/bin/etcd was not found. Install the etcd-server package.");
     }
 
     public string FolderOf(int machine) => Path.Combine(_data.FullName, string.Create(CultureInfo.InvariantCulture, $"n{machine}"));

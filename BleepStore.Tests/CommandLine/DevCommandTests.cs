@@ -11,7 +11,7 @@ public sealed class DevCommandTests
     public async Task It_serves_and_keeps_its_secret_from_others()
     {
         if (!File.Exists("/usr/bin/etcd"))
-            TestRequirement.Missing("There is no /usr/bin/etcd: install the package etcd-server.");
+            TestRequirement.Missing("/usr/bin/etcd was not found. Install the etcd-server package.");
         using var directory = new TemporaryDirectory();
         var port = TestPorts.Allocate(10);
         await using var cluster = new DaemonProcess(new ToolCommand(

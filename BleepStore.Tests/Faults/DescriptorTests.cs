@@ -20,7 +20,7 @@ public sealed class DescriptorTests(ITestOutputHelper output)
     {
         if (!OperatingSystem.IsLinux())
         {
-            TestRequirement.Missing("Counting open files needs Linux.");
+            TestRequirement.Missing("Requires Linux to count open files.");
         }
 
         using var directory = new TemporaryDirectory();

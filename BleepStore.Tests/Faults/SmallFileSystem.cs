@@ -35,7 +35,7 @@ internal sealed class SmallFileSystem : IDisposable
         var mount = TryMount(sizeMiB);
         if (mount is null)
         {
-            TestRequirement.Missing("Mounting a small file system needs root on Linux.");
+            TestRequirement.Missing("Requires root on Linux to mount a test file system.");
         }
 
         return mount!;

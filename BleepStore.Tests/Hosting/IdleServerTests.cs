@@ -18,7 +18,7 @@ public sealed class IdleServerTests
     [Fact]
     public async Task An_idle_server_has_not_loaded_what_only_requests_and_other_commands_need()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "What a process has mapped is read from /proc.");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to read memory mappings from /proc.");
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var server = await ServerProcess.StartAsync(cancellationToken);
 

@@ -34,7 +34,7 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("metadata.db-shm")]
     public async Task A_symbolic_link_at_a_name_that_a_start_uses_is_not_written_through(string name)
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need privileges there.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         await File.WriteAllTextAsync(Victim, Precious, Token);
         var link = Path.Combine(Data, name);
         Directory.CreateDirectory(Path.GetDirectoryName(link)!);
@@ -53,7 +53,7 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("metadata.db-shm")]
     public async Task A_symbolic_link_that_leads_nowhere_makes_no_file_elsewhere(string name)
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need privileges there.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         var link = Path.Combine(Data, name);
         Directory.CreateDirectory(Path.GetDirectoryName(link)!);
         File.CreateSymbolicLink(link, Victim);

@@ -78,7 +78,7 @@ public sealed class TestServer : IAsyncDisposable
         {
             if (configure is not null)
             {
-                Assert.Skip("This test needs a server of its own.");
+                Assert.Skip("Requires a dedicated server.");
             }
 
             return new TestServer(new Uri(endpoint));

@@ -36,7 +36,7 @@ public sealed class SpaceReserveTests : IDisposable
     [InlineData("cut")]
     public void A_reserve_in_name_only_is_made_anew(string kind)
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "Nobody says what a file occupies.");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to read a file's allocated size.");
         Renew();
         var bytes = File.ReadAllBytes(FilePath);
         File.Move(FilePath, FilePath + ".old");

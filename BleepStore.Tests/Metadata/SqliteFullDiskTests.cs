@@ -109,7 +109,7 @@ public sealed class SqliteFullDiskTests
     public async Task A_file_system_filled_to_its_last_byte_is_emptied_without_a_restart()
     {
         using var mount = SmallFileSystem.TryMount(sizeMiB: 24);
-        Assert.SkipWhen(mount is null, "Mounting a small file system needs root.");
+        Assert.SkipWhen(mount is null, "Requires root to mount a test file system.");
         await using var bed = await new SqliteFixture(
             options => options with { ReserveBytes = 4 << 20, JournalSoftLimitBytes = 1 << 20 }, Path.Combine(mount.Path, "meta"))
                 .WithBucketAsync();

@@ -111,7 +111,7 @@ public sealed class SqliteMetadataStoreTests
     {
         if (OperatingSystem.IsWindows())
         {
-            Assert.Skip("Unix modes.");
+            Assert.Skip("Requires Unix file permissions.");
             return;
         }
 

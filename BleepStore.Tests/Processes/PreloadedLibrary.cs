@@ -9,7 +9,7 @@ internal static class PreloadedLibrary
     {
         if (!OperatingSystem.IsLinux() || !File.Exists("/usr/bin/gcc"))
         {
-            TestRequirement.Missing("A library under the server's system calls needs Linux and /usr/bin/gcc.");
+            TestRequirement.Missing("Requires Linux and /usr/bin/gcc to intercept the server's system calls.");
         }
 
         var library = Path.Combine(directory, Path.GetFileNameWithoutExtension(source) + ".so");

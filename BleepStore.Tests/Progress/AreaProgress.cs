@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace BleepStore.Tests.Progress;
 
-/// <summary>How far a run is, by area: the folder, which is the namespace behind that of the tests.</summary>
-/// <param name="classes">How many test classes each area has; an area is done when so many have ended.</param>
+/// <summary>Tracks test progress by area. An area is a top-level folder of the test project.</summary>
+/// <param name="classes">The number of test classes in each area. An area is done when all of them have finished.</param>
 internal sealed class AreaProgress(IReadOnlyDictionary<string, int> classes)
 {
     private readonly Lock _lock = new();
@@ -36,7 +36,7 @@ internal sealed class AreaProgress(IReadOnlyDictionary<string, int> classes)
         }
     }
 
-    /// <summary>One line: counts, areas that are done since the last line, and those at work.</summary>
+    /// <summary>Formats a progress line: the test counts, the areas finished since the previous line, and the running areas.</summary>
     public string TakeLine(TimeSpan elapsed)
     {
         lock (_lock)

@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Progress;
 
-/// <summary>A long run tells how far it is.</summary>
+/// <summary>Tests the progress output of a test run.</summary>
 public sealed class AreaProgressTests
 {
     [Fact]

@@ -8,12 +8,12 @@ using Xunit.v3;
 
 namespace BleepStore.Tests.Progress;
 
-/// <summary>The reporter <c>-reporter areas</c> of <c>test.sh</c>: the usual messages, and a line of progress every half minute.</summary>
+/// <summary>Adds a progress line every 30 seconds to the default output. <c>test.sh</c> selects it with <c>-reporter areas</c>.</summary>
 public sealed class AreaReporter : IRunnerReporter
 {
     public bool CanBeEnvironmentallyEnabled => false;
 
-    public string Description => "show failures, and progress by area every half minute";
+    public string Description => "show failures, and report progress by area every 30 seconds";
 
     public bool ForceNoLogo => false;
 

@@ -72,7 +72,7 @@ public sealed class ConsoleFixture : IAsyncDisposable
     public async Task<IBrowser> GetBrowserAsync()
     {
         if (!File.Exists(Chromium))
-            TestRequirement.Missing($"There is no {Chromium}: install the package chromium-headless-shell.");
+            TestRequirement.Missing($"{Chromium} was not found. Install the chromium-headless-shell package.");
         await _startLock.WaitAsync(TestContext.Current.CancellationToken);
         try
         {

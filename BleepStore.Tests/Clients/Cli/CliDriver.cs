@@ -32,7 +32,7 @@ internal sealed class CliDriver : IAsyncDisposable
         var check = await ToolProcess.RunAsync(
             new ToolCommand("/bin/bash", "-c", $"{Python} -c 'import awscli.clidriver'") { Environment = environment }, cancellationToken);
         if (check.ExitCode != 0)
-            TestRequirement.Missing($"The AWS CLI is not there for {Python}: install awscli (Debian).");
+            TestRequirement.Missing($"The AWS CLI is not installed for {Python}. Install the awscli package.");
 
         var start = new ProcessStartInfo(Python, [RepositoryFiles.Absolute("BleepStore.Tests/Clients/scripts/aws_cli.py")])
         {

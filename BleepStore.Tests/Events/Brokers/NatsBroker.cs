@@ -19,7 +19,7 @@ internal sealed class NatsBroker : IBroker
     public static async Task<NatsBroker> StartAsync(CancellationToken cancellationToken)
     {
         if (!File.Exists(Program))
-            TestRequirement.Missing($"There is no {Program}: install the package nats-server.");
+            TestRequirement.Missing($"{Program} was not found. Install the nats-server package.");
         var broker = new NatsBroker();
         await broker.WaitAsync(cancellationToken);
         return broker;

@@ -37,9 +37,9 @@ internal sealed class RabbitMqBroker : IBroker
     public static async Task<RabbitMqBroker> StartAsync(CancellationToken cancellationToken)
     {
         if (!File.Exists(Program))
-            TestRequirement.Missing($"There is no {Program}: install the package rabbitmq-server.");
+            TestRequirement.Missing($"{Program} was not found. Install the rabbitmq-server package.");
         if (!Directory.Exists("/usr/lib/python3/dist-packages/pika"))
-            TestRequirement.Missing("Python has no module pika: install the package python3-pika.");
+            TestRequirement.Missing("The Python module pika was not found. Install the python3-pika package.");
         var broker = new RabbitMqBroker();
         await broker._process.WaitForPortAsync(broker._port, cancellationToken);
         return broker;

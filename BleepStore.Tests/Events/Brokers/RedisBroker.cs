@@ -26,7 +26,7 @@ internal sealed class RedisBroker : IBroker
     public static async Task<RedisBroker> StartAsync(CancellationToken cancellationToken, params string[] arguments)
     {
         if (!File.Exists("/usr/bin/redis-server"))
-            TestRequirement.Missing("There is no /usr/bin/redis-server: install the package redis-server.");
+            TestRequirement.Missing("/usr/bin/redis-server was not found. Install the redis-server package.");
         var broker = new RedisBroker(arguments);
         await broker.WaitAsync(cancellationToken);
         return broker;

@@ -17,7 +17,7 @@ internal sealed class WebhookReceiver : IBroker
     public static async Task<WebhookReceiver> StartAsync(CancellationToken cancellationToken)
     {
         if (!File.Exists(PythonReader.Python))
-            TestRequirement.Missing($"There is no {PythonReader.Python}: install the package python3.");
+            TestRequirement.Missing($"{PythonReader.Python} was not found. Install the python3 package.");
         var receiver = new WebhookReceiver();
         await receiver._process.WaitForPortAsync(receiver._port, cancellationToken);
         return receiver;

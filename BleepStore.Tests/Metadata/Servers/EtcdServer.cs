@@ -37,7 +37,7 @@ internal sealed class EtcdServer : IAsyncDisposable
     private static async Task<EtcdServer> StartAsync(string scheme, string[] flags)
     {
         if (!File.Exists("/usr/bin/etcd"))
-            TestRequirement.Missing("There is no /usr/bin/etcd: install the package etcd-server.");
+            TestRequirement.Missing("/usr/bin/etcd was not found. Install the etcd-server package.");
         var server = new EtcdServer(scheme, flags);
         await server._process.WaitForPortAsync(server.Endpoint.Port, CancellationToken.None);
         return server;

@@ -25,7 +25,7 @@ internal sealed class PostgresServer : IAsyncDisposable
     {
         var programs = Directory.Exists("/usr/lib/postgresql") ? Directory.GetDirectories("/usr/lib/postgresql").Select(version => Path.Combine(version, "bin")).LastOrDefault() : null;
         if (programs is null)
-            TestRequirement.Missing("There is no /usr/lib/postgresql: install the package postgresql.");
+            TestRequirement.Missing("/usr/lib/postgresql was not found. Install the postgresql package.");
         var server = new PostgresServer(programs!, isDurable);
         if (Environment.IsPrivilegedProcess)
             await ToolProcess.RunSuccessfullyAsync(new ToolCommand("chown", ["postgres", server._directory]), cancellationToken);

@@ -58,7 +58,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     [Fact]
     public void A_full_disk_is_told_from_other_errors()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "/dev/full");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires the Linux /dev/full device.");
         using var full = _files.OpenFile("/dev/full", writable: true);
 
         Should.Throw<StorageFullException>(() => full!.Write("x"u8, 0));
@@ -67,7 +67,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     [Fact]
     public void A_file_that_cannot_be_synced_is_fatal()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "/dev/full");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires the Linux /dev/full device.");
         using var device = _files.OpenFile("/dev/full", writable: true);
 
         var thrown = Should.Throw<DurabilityLostException>(() => device!.Sync());
@@ -114,7 +114,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     [Fact]
     public void Entries_are_listed_with_their_kinds()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need privileges there.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         File.WriteAllText(_directory.Join("file"), "12345");
         Directory.CreateDirectory(_directory.Join("directory"));
         File.CreateSymbolicLink(_directory.Join("to-file"), _directory.Join("file"));

@@ -52,7 +52,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     [Fact]
     public async Task Only_the_owner_can_read_what_is_stored()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Unix modes");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Requires Unix file permissions.");
         var blob = await Store.WriteAsync(10);
 
 #pragma warning disable CA1416 // Skipped above.
@@ -153,7 +153,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     [Fact]
     public async Task A_symbolic_link_in_place_of_a_blob_is_refused()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need privileges there.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         var blob = await Store.WriteAsync(10);
         File.Move(Store.FileOf(blob), Path.Combine(Store.Root, "elsewhere"));
         File.CreateSymbolicLink(Store.FileOf(blob), Path.Combine(Store.Root, "elsewhere"));

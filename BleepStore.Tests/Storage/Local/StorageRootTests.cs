@@ -157,7 +157,7 @@ public sealed partial class StorageRootTests : IDisposable
     [Fact]
     public void A_root_that_was_left_is_free_although_a_child_in_the_making_still_has_its_descriptors()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "Descriptors in /proc");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to read file descriptors from /proc.");
         var root = StorageRoot.Open(_fileSystem, Root);
         var lockFile = Directory.GetFiles(Root).Single(path => Path.GetFileName(path).Contains("lock", StringComparison.Ordinal));
         var descriptor = Directory.GetFiles("/proc/self/fd").Single(link => new FileInfo(link).LinkTarget == lockFile);
@@ -203,7 +203,7 @@ public sealed partial class StorageRootTests : IDisposable
     [InlineData("a7")]
     public void A_symbolic_link_within_stops_the_start(string name)
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need privileges there.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         Directory.CreateDirectory(Root);
         Directory.CreateDirectory(_directory.Join("precious"));
         File.WriteAllText(_directory.Join("precious", "file"), "x");
