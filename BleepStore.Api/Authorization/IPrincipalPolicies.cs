@@ -49,7 +49,7 @@ internal interface IPrincipalPolicies
     ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken);
 }
 
-/// <summary>A store in which no principal has policies.</summary>
+/// <summary>Returns no policies for any principal.</summary>
 internal sealed class NoPrincipalPolicies : IPrincipalPolicies
 {
     public ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken) => ValueTask.FromResult(PrincipalPolicies.None);

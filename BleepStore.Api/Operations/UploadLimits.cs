@@ -1,5 +1,5 @@
 namespace BleepStore.Api.Operations;
 
-/// <summary>Limits that configuration may lower.</summary>
-/// <param name="MaxObjectBytes">Largest body of one PUT or part.</param>
+/// <summary>Configurable upload limits.</summary>
+/// <param name="MaxObjectBytes">The maximum size of a single PUT or part.</param>
 internal sealed record UploadLimits(long MaxObjectBytes);

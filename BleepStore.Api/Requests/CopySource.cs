@@ -30,7 +30,7 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
         string? versionId;
         try
         {
-            // As S3 does: a plus sign in this header is a space, unlike in a request's path. Clients send %2B for a plus.
+            // As in S3, a plus sign in this header is a space, unlike in a request's path. Clients send %2B for a plus.
             versionId = question < 0 ? null : PercentEncoding.Decode(ToLatin1(text[(question + 11)..]), plusIsSpace: true);
             path = PercentEncoding.Decode(ToLatin1(question < 0 ? text : text[..question]), plusIsSpace: true);
         }

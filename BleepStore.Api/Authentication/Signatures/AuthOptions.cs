@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>Which requests may still be signed with the old Signature Version 2.</summary>
+/// <summary>Specifies which requests can use legacy Signature Version 2.</summary>
 internal enum SignatureV2Mode
 {
     /// <summary>Query-string signatures only, which common clients still produce for a custom endpoint.</summary>

@@ -18,7 +18,7 @@ internal sealed record SourceKey(string AccessKey, DateTimeOffset CreatedAt, str
         return new SourceKey(accessKey, createdAt, Convert.ToBase64String(hash, 0, FingerprintBytes));
     }
 
-    /// <summary>Returns whether a session was requested with this secret. Tokens from earlier releases have no fingerprint and are judged by time.</summary>
+    /// <summary>Returns whether a session was requested with this secret. Tokens from earlier releases have no fingerprint and are compared by issue time.</summary>
     public bool Issued(CallerSession session, string? fingerprint)
         => fingerprint is null ? session.IssuedAt.ToUnixTimeSeconds() >= CreatedAt.ToUnixTimeSeconds() : fingerprint == Fingerprint;
 

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>Collects the bytes of a canonical request in a pooled buffer, so that hashing one allocates nothing.</summary>
+/// <summary>Collects the bytes of a canonical request in a pooled buffer, so that hashing does not allocate.</summary>
 internal ref struct Utf8Writer(int initialCapacity) : IDisposable
 {
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(initialCapacity);

@@ -31,10 +31,10 @@ internal sealed partial class VerifiedRequest
 
     public bool IsSigned => Caller is Caller.Account;
 
-    /// <summary>Bucket named by path or host; null for the service itself.</summary>
+    /// <summary>The bucket from the path or host name, or null for a service-level request.</summary>
     public string? Bucket => Incoming.Bucket;
 
-    /// <summary>Object key, decoded once; null for the service or a bucket.</summary>
+    /// <summary>The decoded object key, or null for service and bucket requests.</summary>
     public string? Key => Incoming.Key;
 
     public S3Query Query => Incoming.Query;

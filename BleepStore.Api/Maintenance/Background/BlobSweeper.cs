@@ -8,7 +8,7 @@ namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
 /// Quarantines the blobs that a crash left without a reference, and deletes them when the quarantine ends. Quarantined blobs stay in place, so
-/// newer metadata that references them can be put back at any time.
+/// newer metadata that references them can still be restored.
 /// </summary>
 internal sealed partial class BlobSweeper(
     IMetadataStore metadata,
@@ -47,7 +47,7 @@ internal sealed partial class BlobSweeper(
         var oldest = history.Running.Min();
         if (due.Count > 0 || _lastUploadCleanup is not { } last || last.OldestBoot != oldest || time.GetElapsedTime(last.Timestamp) >= AbandonedUploadInterval)
         {
-            // This also waits for the requests of a killed process to reach the provider.
+            // This call also waits for a killed process's in-flight requests to reach the provider.
             await storage.RemoveUnfinishedAsync(boot.Node, oldest, cancellationToken);
             _lastUploadCleanup = (oldest, time.GetTimestamp());
         }

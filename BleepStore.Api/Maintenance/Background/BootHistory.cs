@@ -6,7 +6,7 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>A boot that has ended and may have left orphans.</summary>
-/// <param name="QuarantinedAt">When the sweep found its orphans; null if it has not looked yet.</param>
+/// <param name="QuarantinedAt">When the sweep found its orphans; null if it has not been scanned yet.</param>
 internal sealed record UnsweptBoot(NodeBoot Boot, DateTimeOffset? QuarantinedAt)
 {
     public static async ValueTask<UnsweptBoot> ReadAsync(IMetadataStore metadata, uint node, uint boot, CancellationToken cancellationToken) => new(

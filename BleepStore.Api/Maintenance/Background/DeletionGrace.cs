@@ -5,8 +5,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Delays garbage collection so that a database recovered to an earlier point still finds its blobs. Garbage rows have a sequence but no time, so
-/// the metadata keeps a few checkpoints that map one to the other. They survive restarts and leader changes. Not thread safe.
+/// Delays garbage collection so that a database recovered to an earlier point still finds its blobs. Garbage rows have a sequence number but no timestamp, so
+/// the metadata keeps a few checkpoints that map one to the other. They survive restarts and leader changes. Not thread-safe.
 /// </summary>
 internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, TimeProvider time)
 {
@@ -38,7 +38,7 @@ internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, Ti
         var stored = await metadata.FindPropertyAsync(Property, cancellationToken);
         var (sequence, now) = (metadata.PublishedSequence, time.GetUtcNow());
 
-        // A checkpoint from the future was written under a wrong clock and would block new ones.
+        // A checkpoint from the future was written while the clock was wrong and would block new ones.
         var checkpoints = (stored ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Parse).Where(point => point.Ticks <= now.UtcTicks).ToList();
         var expired = checkpoints.FindLastIndex(point => now.UtcTicks - point.Ticks >= period.Ticks);
         _limit = expired < 0 ? 0 : checkpoints[expired].Sequence;

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
 /// Chooses the garbage to collect next: entries that a reader has released, then new entries, and periodically the entries skipped earlier. A slow
-/// reader, a backup, or a failing disk therefore does not block other garbage. Not thread safe.
+/// reader, a backup, or a failing disk therefore does not block other garbage. Not thread-safe.
 /// </summary>
 internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider time)
 {

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Maintenance.Background;
 /// <summary>One run of a server, and the range of blob ids that it writes.</summary>
 /// <remarks>
 /// Boot numbers repeat when a store is rolled back or cloned, so each boot also starts its sequence at a random value. The metadata records that
-/// value, which lets the sweep recognize the blobs that this history wrote.
+/// value, which lets the sweep recognize the blobs that this copy of the store wrote.
 /// </remarks>
 /// <param name="SequenceBase">The sequence before the boot's first blob; 0 for boots of releases that did not randomize it.</param>
 internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)

@@ -94,7 +94,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time)
             }
             catch (BackupTargetException)
             {
-                // Retry at the next tick. The run finds out by itself if the lock is gone.
+                // Retry at the next tick. EnsureHeldAsync detects a lost lock.
             }
         }
     }

@@ -61,7 +61,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         var names = await ListSnapshotsAsync(cancellationToken);
         if (names.IsEmpty)
         {
-            throw new BackupTargetException($"There is no snapshot in {target.Name}.");
+            throw new BackupTargetException($"No snapshots found in {target.Name}.");
         }
 
         var isTime = DateTimeOffset.TryParse(selector, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);

@@ -19,7 +19,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
 
     public long Failures => _state.Failures;
 
-    /// <summary>True if runs to a target count. A one-off backup elsewhere must not hide a failing schedule.</summary>
+    /// <summary>True if backups to this target affect the status. A one-off backup elsewhere must not hide a failing schedule.</summary>
     public bool Tracks(string target)
         => !options.IsScheduled || (BackupTargets.IsValid(options.Target) && BackupTargets.Normalize(options.Target) == BackupTargets.Normalize(target));
 

@@ -19,7 +19,7 @@ internal static class PackScan
 
         async ValueTask ReadPackAsync(CatalogPack pack, CancellationToken token)
         {
-            // A blob can be in several packs. Only the one with its first copy reads it.
+            // A blob can be in several packs. Read it only from the pack that holds its first copy.
             var blobs = catalog.ListEntries(pack)
                 .Where(entry => entry.Offset == 0)
                 .SelectMany(entry => pending.Find(entry.Key).Where(blob => catalog.Find(blob.Key, blob.Ranges.First()).FirstOrDefault() == (pack, entry)))

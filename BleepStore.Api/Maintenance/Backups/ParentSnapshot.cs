@@ -26,7 +26,7 @@ internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? mani
         }
     }
 
-    /// <summary>Reports the losses after the backup has copied again what the store still has.</summary>
+    /// <summary>Reports data that the target lost. Call after the backup has recopied the data that is still in the store.</summary>
     public async Task ReportAsync(CheckRun progress, CancellationToken cancellationToken)
     {
         if (manifest is null || _lost <= manifest.Damaged)

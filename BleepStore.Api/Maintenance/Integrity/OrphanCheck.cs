@@ -3,7 +3,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The last fsck step: reports blobs that the metadata does not reference. It never deletes them, even when repairing.</summary>
+/// <summary>The last fsck phase: reports blobs that the metadata does not reference. It never deletes them, even when repairing.</summary>
 internal sealed class OrphanCheck(FsckScope scope)
 {
     public async ValueTask RunAsync(CancellationToken cancellationToken)

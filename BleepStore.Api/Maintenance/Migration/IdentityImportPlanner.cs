@@ -71,7 +71,7 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     {
         var name = $"{identity.AccountId}/{identity.Name}";
 
-        // A user lists only the keys that exist after the import. An account root keeps all, because startup finds the root account by them.
+        // A user lists only the keys that exist after the import. An account root keeps its full list, which startup uses to find the root account.
         var keys = identity.AccessKeys.Union((pair.Stored?.Record as IdentityRecord)?.AccessKeys ?? [], StringComparer.Ordinal)
             .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key) || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key))).ToList();
         if (keys.Count == 0 && plan.WasDeletedAtSource(pair, "identities", identity.CreatedAt))
@@ -86,7 +86,7 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     }
 
     /// <summary>
-    /// Returns the exported secret wrapped for the target, or the stored one if the export has none or the same. Unwrapping both proves that the root keys fit.
+    /// Returns the exported secret wrapped for the target, or the stored secret if the exported one is missing or identical. Unwrapping both verifies the root keys.
     /// </summary>
     private ReadOnlyMemory<byte> Rewrap(ReadOnlyMemory<byte> exported, ReadOnlyMemory<byte> stored, string context)
     {

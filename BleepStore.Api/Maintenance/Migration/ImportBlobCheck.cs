@@ -12,7 +12,7 @@ internal static class ImportBlobCheck
     private const int BatchSize = 512;
     private const int Concurrency = 16;
 
-    /// <summary>Returns the name of a blob in <see cref="ImportSet.MissingBlob"/>. The two sides may locate one blob differently.</summary>
+    /// <summary>Returns the name of a blob in <see cref="ImportSet.MissingBlob"/>. The export and the database may record different locations for one blob.</summary>
     public static string LocationOf(Segment segment) => $"{ImportWorkspace.NameOf(segment)}/{segment.Backend}/{segment.Locator}";
 
     public static async Task RunAsync(ImportWorkspace workspace, IObjectStorage storage, CancellationToken cancellationToken)

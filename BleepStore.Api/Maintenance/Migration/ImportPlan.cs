@@ -4,7 +4,7 @@ using BleepStore.Metadata.Snapshots;
 namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>The options of a metadata import.</summary>
-/// <param name="Replace">Whether the export wins over older rows in the database.</param>
+/// <param name="Replace">Whether the export overwrites older rows in the database.</param>
 /// <param name="SkipMissing">Whether entries whose data is missing are left out instead of failing the import.</param>
 /// <param name="RootKey">The target's root key, or null if it has none yet.</param>
 internal sealed record ImportOptions(bool Replace, bool SkipMissing, RootKey? RootKey);

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>What a database remembers about metadata imports. It is stored as JSON in a store property.</summary>
+/// <summary>The metadata import state of a database. It is stored as JSON in a store property.</summary>
 /// <param name="Baseline">
 /// The time of the newest export that was imported before any server used the database. Every older row is a copy of a row in the source database.
 /// </param>

@@ -25,7 +25,7 @@ internal enum ImportSet
 
 /// <summary>
 /// A temporary SQLite database that pairs the rows of an export with those of the target, and holds the planned result of each pair. It makes the order of
-/// the file irrelevant and keeps memory use constant. SQLite unlinks the file on creation, so a killed process leaves nothing behind. Not thread safe.
+/// the file irrelevant and keeps memory use constant. SQLite unlinks the file on creation, so a killed process leaves nothing behind. Not thread-safe.
 /// </summary>
 internal sealed class ImportWorkspace : IDisposable
 {
@@ -92,7 +92,7 @@ internal sealed class ImportWorkspace : IDisposable
 
     private bool TryAdd(ImportedRow imported, string sql)
     {
-        // Bucket ids and "current" depend on the database, so they take no part in comparisons.
+        // Bucket ids and "current" depend on the database, so they are excluded from comparisons.
         var row = imported.Row with { BucketId = 0 };
         (string Scope, string Name, SnapshotRow Row) entry = row.Record switch
         {

@@ -17,7 +17,7 @@ internal sealed class MetadataImport
     private const int RowsPerCommand = 500;
     private const int BytesPerCommand = 512 << 10;
 
-    // Parts precede their object in both orders: a stored version always has its parts, and a repeated import can still find the rest of a half-removed one.
+    // Parts are written and removed before their object: a stored version always has its parts, and a repeated import can still find the rest of a half-removed one.
     private static readonly SnapshotRowKind[] RemovalOrder =
     [
         SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
@@ -59,7 +59,8 @@ internal sealed class MetadataImport
         if (export.StoreId is { } id && id != metadata.StoreId && (highestBoot > 0 || storedState is not null || await rows.AnyAsync(cancellationToken)))
         {
             throw new InvalidDataException(
-                $"The database belongs to another store ({metadata.StoreId}) than the export ({id}). Use an empty database, or copy the objects with 'bleepstore import'.");
+                $"The database belongs to another store ({metadata.StoreId}); the export is from store {id}. "
+                + "Use an empty database, or copy the objects with 'bleepstore import'.");
         }
 
         if (state.Pending is { } pending && ((export.ExportedAt ?? default) < pending.ExportedAt || !export.Sections.IsSupersetOf(pending.Sections)))

@@ -142,7 +142,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
     {
         if (Workspace.List(SnapshotRowKind.ManifestChunk, upload.UploadId).Count > 0)
         {
-            // The other side has completed the upload. Left open, it could be aborted, which would delete the object's parts.
+            // The upload is complete in either the export or the database. If it stayed open, an abort would delete the object's parts.
             return;
         }
 
@@ -189,7 +189,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
             plan.Report.Add(ImportFinding.MissingStoreKey, name);
         }
 
-        // If only one side has an entry and the other has moved on, the other side may have deleted its data.
+        // If an entry is only in the export or only in the database, the other copy of the store may since have deleted its data.
         var isOnlyStored = parent.Exported is null && plan.Export.StoreId is not null && plan.Export.Sections.Contains(section);
         var mayBeDeleted = (isOnlyStored && plan.Export.ExportedAt != plan.State.Baseline)
             || (parent.Stored is null && (plan.HasServed || plan.Export.ExportedAt < plan.State.Baseline));

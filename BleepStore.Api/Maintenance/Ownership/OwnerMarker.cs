@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace BleepStore.Api.Maintenance.Ownership;
 
-/// <summary>One step in the shared history of a database and its storage. The default value stands for storage without an owner file.</summary>
+/// <summary>One step in the shared history of a database and its storage. The default value represents storage without an owner file.</summary>
 /// <param name="Generation">Increases with every renewal.</param>
 /// <param name="Nonce">A random value that distinguishes forks of the same generation.</param>
 internal readonly record struct OwnershipToken(long Generation, string? Nonce)

@@ -82,7 +82,7 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
         }
         catch (Exception e)
         {
-            // Deletion verifies ownership by itself, so a failure here must not stop the server.
+            // Deletion verifies ownership independently, so a failure here must not stop the server.
             if (renew)
             {
                 _hasWrites = true;

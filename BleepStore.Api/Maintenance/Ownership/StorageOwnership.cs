@@ -6,7 +6,7 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>
-/// Proves that the metadata is the current owner of the storage, which is the precondition for deleting blobs (ADR 24). Thread safe.
+/// Proves that the metadata is the current owner of the storage, which is the precondition for deleting blobs (ADR 24). Thread-safe.
 /// </summary>
 /// <param name="file">The owner file; null if the metadata or the storage does not outlive the process.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
@@ -69,7 +69,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                 return true;
             }
 
-            // The other history may have continued any known boot, so their unreferenced blobs must never be swept.
+            // Another copy of the metadata may reference blobs from any known boot, so those boots must never be swept.
             foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);
@@ -92,10 +92,10 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         },
         cancellationToken);
 
-    /// <summary>Updates <see cref="Mismatch"/>, and returns the marker if there is none.</summary>
+    /// <summary>Updates <see cref="Mismatch"/>. Returns the marker only if there is no mismatch.</summary>
     private async ValueTask<OwnerMarker?> CheckAsync(CancellationToken cancellationToken)
     {
-        // Tokens reach the ledger first, so reading in the opposite order never sees a token that is missing only because it is new.
+        // Tokens are written to the ledger first. Reading the owner file first keeps a concurrent renewal from looking like a mismatch.
         var marker = await ReadMarkerAsync(cancellationToken);
         var slots = await _ledger.ReadAsync(cancellationToken);
         var mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));

@@ -30,7 +30,7 @@ internal sealed class PutBucketNotificationConfiguration(BucketConfigurations co
             return CreateValidationError(unknown);
         }
 
-        // An empty document is how S3 switches notifications off.
+        // As in S3, an empty document disables notifications.
         var document = notification.IsEmpty ? null : NotificationConfiguration.Document.Format(notification);
         var test = events.ForTest(request, notification);
         if (await configurations.SetAsync(request, NotificationConfiguration.Document.Name, document, cancellationToken, test) is { } error)

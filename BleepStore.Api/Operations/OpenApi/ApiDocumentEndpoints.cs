@@ -24,7 +24,7 @@ internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
 
     private readonly Lazy<FrozenDictionary<string, DocumentationFile>> _files = new(LoadFiles);
 
-    /// <summary>The file at that exact path; null when there is none.</summary>
+    /// <summary>Returns the asset at the exact path, or null.</summary>
     public DocumentationFile? FindPage(ReadOnlySpan<char> path)
         => path.StartsWith("/docs", StringComparison.Ordinal) ? _files.Value.GetValueOrDefault(path.ToString()) : null;
 

@@ -16,7 +16,7 @@ internal sealed class WebsiteHandler(IMetadataStore metadata, VerifiedRequest.Ve
 {
     private static readonly string[] ReadHeaders = ["Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since"];
 
-    /// <summary>The page, a redirect or an error page.</summary>
+    /// <summary>Returns the requested page, a redirect or an error page.</summary>
     public async ValueTask<S3Response> HandleAsync(IncomingRequest request, CancellationToken cancellationToken)
     {
         if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))

@@ -78,7 +78,7 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
 }
 
 /// <summary>The free and total space of a file system.</summary>
-/// <param name="Free">Bytes free to this process; null when unbounded or unknown.</param>
+/// <param name="Free">Bytes available to this process; null when unbounded or unknown.</param>
 /// <param name="Total">The total size in bytes, or null if unknown.</param>
 internal readonly record struct DiskSpace(long? Free, long? Total)
 {

@@ -55,7 +55,7 @@ internal static class LockXml
     }
 
     /// <summary>Parses a <c>Retention</c> document. An empty document requests removal of the retention.</summary>
-    /// <exception cref="S3Exception">MalformedXML, or InvalidArgument for a date that is past.</exception>
+    /// <exception cref="S3Exception">MalformedXML, or InvalidArgument for a date in the past.</exception>
     public static (RetentionMode Mode, DateTimeOffset RetainUntil) ReadRetention(ReadOnlyMemory<byte> document, DateTimeOffset now)
     {
         var root = XmlNode.Parse(document, "Retention").Allow("Mode", "RetainUntilDate");

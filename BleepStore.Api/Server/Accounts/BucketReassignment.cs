@@ -19,7 +19,7 @@ internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry
     /// <summary>Reassigns one bucket. Safe to repeat after an interruption.</summary>
     public async Task ReassignAsync(BucketRecord bucket, OwnerChange change, CancellationToken cancellationToken)
     {
-        // The contents go first, so that a repeated run still finds an unfinished bucket under its previous owner.
+        // Reassign the contents first, so that a repeated run still finds an unfinished bucket under its previous owner.
         await ReassignContentsAsync(bucket.BucketId, change, cancellationToken);
         await metadata.ExecuteAsync(new ReassignBucket(bucket.Name, bucket.BucketId, change) { Time = time.GetUtcNow() }, cancellationToken);
 

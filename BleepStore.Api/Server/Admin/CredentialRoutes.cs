@@ -65,7 +65,7 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
             : AdminResponse.Ok(View(credential with { Active = status.Active }));
     }
 
-    private static AdminResponse Missing => AdminResponse.NotFound("There is no such access key.");
+    private static AdminResponse Missing => AdminResponse.NotFound("The access key does not exist.");
 
     private static CredentialView View(CredentialRecord credential) => new(
         credential.AccessKey,

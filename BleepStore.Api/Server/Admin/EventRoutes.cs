@@ -51,7 +51,7 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
 
         if (await metadata.FindBucketAsync(request.Query("bucket") ?? "", cancellationToken) is not { } bucket)
         {
-            return AdminResponse.NotFound("There is no such bucket.");
+            return AdminResponse.NotFound("The bucket does not exist.");
         }
 
         var replayed = 0;

@@ -25,7 +25,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         }
 
         var started = checks.TryStartScrub(rate, Flag(request, "checksums"), Flag(request, "restart"));
-        return ValueTask.FromResult(started is null ? AdminResponse.Conflict("A scrub is running.") : AdminResponse.Accepted(ViewScrub()));
+        return ValueTask.FromResult(started is null ? AdminResponse.Conflict("A scrub is already running.") : AdminResponse.Accepted(ViewScrub()));
     }
 
     private async ValueTask<AdminResponse> StopScrubAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -36,7 +36,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
 
     private ValueTask<AdminResponse> StartFsckAsync(AdminRequest request, CancellationToken cancellationToken)
         => ValueTask.FromResult(
-            checks.TryStartFsck() is { } started ? AdminResponse.Accepted(View(started)) : AdminResponse.Conflict("A fsck is running."));
+            checks.TryStartFsck() is { } started ? AdminResponse.Accepted(View(started)) : AdminResponse.Conflict("An fsck is already running."));
 
     private async ValueTask<AdminResponse> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
     {

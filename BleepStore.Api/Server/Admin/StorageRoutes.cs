@@ -34,7 +34,7 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
 
     private async ValueTask<AdminResponse> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        // A disk that was unmounted also causes a mismatch, and claiming its mount point would disown the real disk.
+        // An unmounted disk also causes a mismatch. Claiming its empty mount point would invalidate the real disk's ownership token.
         await storage.CheckHealthAsync(cancellationToken);
         return await ownership.ClaimAsync(cancellationToken)
             ? AdminResponse.Ok(OwnershipView.Of(options, ownership))

@@ -15,7 +15,7 @@ internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes
                 outcome.Status switch { WriteStatus.Done => "done", WriteStatus.Waiting => "waiting", _ => "refused" },
                 outcome.Status is WriteStatus.Done or WriteStatus.Waiting ? null : outcome.Status.ToString(),
                 outcome.VersionId))
-            : AdminResponse.NotFound("There is no such task, or it ended more than 15 minutes ago.");
+            : AdminResponse.NotFound("The task does not exist or finished more than 15 minutes ago.");
 
     internal sealed record TaskView(string Id, string State, string? Reason, string? VersionId);
 }

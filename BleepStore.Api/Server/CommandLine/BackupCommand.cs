@@ -84,7 +84,7 @@ internal static class BackupCommand
 
         if (names.IsEmpty)
         {
-            await errors.WriteLineAsync($"There is no snapshot in {target.Name}.");
+            await errors.WriteLineAsync($"No snapshots found in {target.Name}.");
         }
 
         return exitCode;
@@ -97,7 +97,7 @@ internal static class BackupCommand
         var repository = new BackupRepository(target);
         if ((await repository.ListSnapshotsAsync(signals.Stop)).IsEmpty)
         {
-            throw new BackupTargetException($"There is no snapshot in {target.Name}.");
+            throw new BackupTargetException($"No snapshots found in {target.Name}.");
         }
 
         var verification = new BackupVerification(repository);

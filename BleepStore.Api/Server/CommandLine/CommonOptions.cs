@@ -14,7 +14,7 @@ internal sealed class CommonOptions
 
     private readonly Option<string?> _data = new("--data")
     {
-        Description = "Data directory for metadata and objects (data, default ./data)",
+        Description = "Data directory for metadata and objects (default: ./data)",
         HelpName = "DIR",
     };
 
@@ -39,7 +39,7 @@ internal sealed class CommonOptions
             }
             else if (result.GetValue(_folder) is { } folder && result.GetValue(_data) is { } data && folder != data)
             {
-                result.AddError($"The data directory is given twice: {folder} and --data {data}.");
+                result.AddError($"The data directory is specified twice: {folder} and --data {data}.");
             }
         });
     }

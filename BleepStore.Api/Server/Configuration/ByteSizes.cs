@@ -37,7 +37,7 @@ internal static class ByteSizes
         return true;
     }
 
-    /// <summary>The size in the largest binary unit that divides it.</summary>
+    /// <summary>Formats a size in the largest binary unit that divides it evenly.</summary>
     public static string Format(long value)
     {
         var unit = (Unit: "", Bytes: 1L);

@@ -2,7 +2,7 @@ using BleepStore.Api.Rules.Expiration;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>lifecycle</c>.</summary>
+/// <summary>The <c>lifecycle</c> section.</summary>
 internal static class LifecycleOptions
 {
     private static readonly SettingType<TimeSpan> Day = new(TryDay, "a duration from 100ms to 24h, such as 10s", Durations.Format);

@@ -15,7 +15,7 @@ internal enum MetadataEngine
     Etcd,
 }
 
-/// <summary>Section <c>metadata</c>.</summary>
+/// <summary>The <c>metadata</c> section.</summary>
 internal sealed record MetadataOptions
 {
     public required MetadataEngine Engine { get; init; }

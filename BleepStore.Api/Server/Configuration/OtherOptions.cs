@@ -3,7 +3,7 @@ using BleepStore.Api.Maintenance.Integrity;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>limits</c>.</summary>
+/// <summary>The <c>limits</c> section.</summary>
 internal sealed record LimitsOptions
 {
     /// <summary>The idle time after which a multipart upload is aborted. Zero disables expiry.</summary>
@@ -19,7 +19,7 @@ internal sealed record LimitsOptions
     };
 }
 
-/// <summary>Reads the section <c>scrub</c>.</summary>
+/// <summary>Reads the <c>scrub</c> section.</summary>
 internal static class ScrubSection
 {
     private const long DefaultRate = 20L << 20;
@@ -31,7 +31,7 @@ internal static class ScrubSection
     };
 }
 
-/// <summary>Reads the section <c>backup</c>.</summary>
+/// <summary>Reads the <c>backup</c> section.</summary>
 internal static class BackupSection
 {
     public static BackupOptions Read(SettingReader settings) => new()
@@ -43,7 +43,7 @@ internal static class BackupSection
     };
 }
 
-/// <summary>Section <c>observability</c>.</summary>
+/// <summary>The <c>observability</c> section.</summary>
 internal sealed record ObservabilityOptions
 {
     /// <summary>When false, metrics are not collected and <c>/metrics</c> returns 404.</summary>
@@ -70,7 +70,7 @@ internal enum LogFormat
     Json,
 }
 
-/// <summary>Section <c>logging</c>.</summary>
+/// <summary>The <c>logging</c> section.</summary>
 internal sealed record LoggingOptions
 {
     public required LogLevel Level { get; init; }

@@ -42,13 +42,13 @@ internal static class SettingTypes
     public static readonly SettingType<long?> OptionalSize = new(
         TryOptionalSize, "a number of bytes such as 1073741824, 64MiB or 5GB", value => value is { } size ? ByteSizes.Format(size) : "");
 
-    /// <summary>A whole number of bytes within bounds.</summary>
+    /// <summary>A size in bytes within a range.</summary>
     public static SettingType<long> Size(long min, long max) => new(
         (string text, out long value) => ByteSizes.TryParse(text, out value) && value >= min && value <= max,
         $"a size from {ByteSizes.Format(min)} to {ByteSizes.Format(max)}, such as 1048576, 64MiB or 5GB",
         ByteSizes.Format);
 
-    /// <summary>A whole number within bounds.</summary>
+    /// <summary>An integer within a range.</summary>
     public static SettingType<int> Number(int min, int max) => new(
         (string text, out int value) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value) && value >= min && value <= max,
         string.Create(CultureInfo.InvariantCulture, $"a number from {min} to {max}"),

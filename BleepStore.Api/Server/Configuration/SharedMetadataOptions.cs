@@ -3,7 +3,7 @@ using BleepStore.Metadata.Etcd;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Section <c>metadata.postgres</c>.</summary>
+/// <summary>The <c>metadata.postgres</c> section.</summary>
 /// <param name="ConnectionString">An Npgsql connection string or a postgres:// URL.</param>
 internal sealed record PostgresOptions(string? ConnectionString, string Schema)
 {
@@ -35,7 +35,7 @@ internal sealed record DynamoDbOptions(string Table, string? Region, string? End
         settings.Read("metadata.dynamodb.endpoint_url", null, SettingTypes.OptionalText));
 }
 
-/// <summary>Section <c>metadata.firestore</c>.</summary>
+/// <summary>The <c>metadata.firestore</c> section.</summary>
 /// <param name="CredentialsFile">The credentials file, or null to locate it from the environment.</param>
 internal sealed record FirestoreMetadataOptions(string? Project, string Database, string Collection, string? CredentialsFile)
 {
@@ -58,7 +58,7 @@ internal sealed record FirestoreMetadataOptions(string? Project, string Database
     }
 }
 
-/// <summary>Section <c>metadata.cosmos</c>.</summary>
+/// <summary>The <c>metadata.cosmos</c> section.</summary>
 internal sealed record CosmosDbOptions(string? ConnectionString, string Database, string Container)
 {
     public static CosmosDbOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment, bool isUsed)
@@ -80,7 +80,7 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
     }
 }
 
-/// <summary>Section <c>metadata.etcd</c>.</summary>
+/// <summary>The <c>metadata.etcd</c> section.</summary>
 /// <param name="External">The external etcd connection, if configured.</param>
 /// <param name="Cluster">The BleepStore cluster that manages the metadata instead, if enabled.</param>
 internal sealed record EtcdMetadataOptions(EtcdOptions? External, ClusterSettings? Cluster)

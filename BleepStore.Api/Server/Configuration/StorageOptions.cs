@@ -14,7 +14,7 @@ internal enum StorageBackend
     Gcp,
 }
 
-/// <summary>Section <c>storage</c>.</summary>
+/// <summary>The <c>storage</c> section.</summary>
 internal sealed record StorageOptions
 {
     private const long DefaultInlineThreshold = 4 << 10;

@@ -107,7 +107,7 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             {
                 throw new ConfigurationException(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{path}:{scalar.Start.Line}: {at.Replace(':', '.')} is given twice, in line {_lines[at]} and here."));
+                    $"{path}:{scalar.Start.Line}: {at.Replace(':', '.')} is given twice; it is already set on line {_lines[at]}."));
             }
 
             _lines[at] = scalar.Start.Line;

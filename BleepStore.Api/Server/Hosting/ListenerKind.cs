@@ -11,7 +11,7 @@ internal enum ListenerKind
 
 /// <summary>Per-connection state, available to every request on the connection.</summary>
 /// <param name="kind">The listener that accepted the connection.</param>
-/// <param name="isFromProxy">True when a trusted proxy is at the other end.</param>
+/// <param name="isFromProxy">True if the remote endpoint is a trusted proxy.</param>
 internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
 {
     public ListenerKind Kind => kind;

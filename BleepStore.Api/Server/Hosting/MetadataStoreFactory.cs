@@ -72,7 +72,7 @@ internal static class MetadataStoreFactory
         environment.CrashPoints.Hit,
         ProcessFatalErrors.Instance.End);
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns its rows.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
     private static ValueTask<IRowStore> OpenLocalAsync(MetadataOptions options) => ValueTask.FromResult<IRowStore>(new LocalRowStore(options.LocalRoot, ProcessFatalErrors.Instance.End));
 
     private static async ValueTask<IRowStore> OpenPostgresAsync(PostgresOptions options, CancellationToken cancellationToken)
@@ -93,7 +93,7 @@ internal static class MetadataStoreFactory
         return await DynamoRowStore.OpenAsync(new DynamoOptions(options.Table, access.Region ?? DefaultRegion, access.EndpointUrl, access.GetCredentials("DynamoDB")), cancellationToken);
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns its rows.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
     private static ValueTask<IRowStore> OpenFirestoreAsync(FirestoreMetadataOptions options, HostEnvironmentValues environment)
     {
         RequireDynamicCode("firestore");
@@ -121,7 +121,7 @@ internal static class MetadataStoreFactory
         }
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns its rows.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
     private static async ValueTask<IRowStore> OpenEtcdAsync(EtcdMetadataOptions options, TimeProvider time, ClusterNode? node, CancellationToken cancellationToken)
         => node?.OpenRows(time)
             ?? (options.Cluster is { } cluster

@@ -35,7 +35,7 @@ internal sealed partial class StartupRetry(TimeProvider time, Func<ILoggerFactor
         }
     }
 
-    /// <summary>Returns whether the failure can end without a configuration change.</summary>
+    /// <summary>Returns whether the failure is transient.</summary>
     public static bool IsTransient(Exception failure)
     {
         var isTransient = false;

@@ -119,7 +119,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         // Google's SDK requires dynamic code. This check lets Native AOT trim the rest of the method.
         if (!RuntimeFeature.IsDynamicCodeSupported)
         {
-            throw new StartException(ExitCodes.Usage, "storage.backend gcp is not available in the native binary: use the tool or the container image.");
+            throw new StartException(ExitCodes.Usage, "storage.backend gcp is not available in the native binary. Use the .NET tool or the container image.");
         }
 
         var credentials = options.FindCredentialsFile(environment.Variables);

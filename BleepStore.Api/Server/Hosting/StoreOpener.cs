@@ -28,7 +28,7 @@ internal static class StoreOpener
     /// <summary>The node number in every blob id. Servers are distinguished by their boot numbers.</summary>
     public const uint Node = 0;
 
-    // Stands in for the boot of a process that writes no blobs.
+    // A placeholder boot for a process that writes no blobs.
     private static readonly NodeBoot NoBoot = new(Node, uint.MaxValue);
 
     /// <summary>Opens the store for serving.</summary>
@@ -95,7 +95,7 @@ internal static class StoreOpener
         }
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block disposes them on failure.")]
     private static async Task<StoreUnderCheck> OpenPartsForCheckAsync(
         BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -117,7 +117,7 @@ internal static class StoreOpener
         }
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block disposes them on failure.")]
     private static async Task<OpenedStore> OpenReadOnlyAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RequireStandalone(options, "server.read_only");
@@ -135,7 +135,7 @@ internal static class StoreOpener
         }
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns the parts; the catch block disposes them on failure.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block disposes them on failure.")]
     private static async Task<OpenedStore> OpenPartsAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -259,7 +259,7 @@ internal static class StoreOpener
     {
         if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
         {
-            throw new StartException(ExitCodes.Usage, "There is no store to open: data in memory does not outlive its server.");
+            throw new StartException(ExitCodes.Usage, "There is no store to open: an in-memory store exists only inside its server process.");
         }
 
         string?[] paths = [options.Metadata.IsOnDisk ? options.Metadata.Location : null, options.Storage.IsRemote || mayLackStorage ? null : options.Storage.Location];

@@ -85,7 +85,7 @@ internal sealed class TlsCertificates
 
     private static bool IsUnusable(Exception e) => e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The certificate belongs to the context, or is disposed by the catch.")]
+    [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the certificate context, or disposed in the catch block.")]
     private static SslServerAuthenticationOptions Load(Pair pair)
     {
         var chain = new X509Certificate2Collection();

@@ -56,7 +56,7 @@ internal sealed class HealthChecks(
     {
         await store.CheckHealthAsync(cancellationToken);
 
-        // A root key rotation cannot detect read-only servers, which can no longer authenticate requests afterward.
+        // Root key rotation cannot detect read-only servers, so verify that this server's key can still decrypt the stored secrets.
         if (key is not null && store.IsShared && await store.ListCredentialsAsync(after: null, limit: 1, cancellationToken) is [var credential])
         {
             _ = key.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));

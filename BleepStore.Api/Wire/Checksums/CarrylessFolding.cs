@@ -6,7 +6,7 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Shrinks a long message to 16 bytes with the same remainder by carry-less multiplication, four lanes at a time. After V. Gopal et al.,
+/// Shrinks a long message to 16 bytes with the same remainder by carry-less multiplication, four lanes at a time. Based on V. Gopal et al.,
 /// "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", Intel 2009; reflected as in its section on bit order.
 /// </summary>
 internal sealed class CarrylessFolding

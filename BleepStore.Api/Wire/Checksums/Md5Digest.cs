@@ -197,7 +197,7 @@ internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposa
         }
     }
 
-    /// <summary>Bytes that do not fill a block yet.</summary>
+    /// <summary>Buffers a partial block.</summary>
     [InlineArray(Md5Rounds.BlockBytes)]
     private struct Block
     {

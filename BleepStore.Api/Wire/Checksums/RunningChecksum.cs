@@ -73,7 +73,7 @@ internal sealed class CrcChecksum(ChecksumAlgorithm algorithm) : RunningChecksum
     public override byte[] Finish() => ToBytes(algorithm, _polynomial.Finish(_state));
 }
 
-/// <summary>MD5 and the SHAs as running checksums.</summary>
+/// <summary>Incremental MD5 and SHA checksums.</summary>
 internal sealed class HashChecksum(ChecksumAlgorithm algorithm, HashAlgorithmName name) : RunningChecksum
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(name);

@@ -33,10 +33,10 @@ internal sealed record IncomingRequest
     /// <summary>True when the client's connection is encrypted.</summary>
     public bool IsTls { get; init; }
 
-    /// <summary>Bucket named by path or host; null for the service itself.</summary>
+    /// <summary>The bucket from the path or host name, or null for a service-level request.</summary>
     public required string? Bucket { get; init; }
 
-    /// <summary>Object key, decoded once; null for the service or a bucket.</summary>
+    /// <summary>The decoded object key, or null for service and bucket requests.</summary>
     public required string? Key { get; init; }
 
     /// <summary>True when the bucket came from the host name (virtual-host style).</summary>

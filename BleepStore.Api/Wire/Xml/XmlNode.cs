@@ -37,7 +37,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
     {
         try
         {
-            // Decoded here, so that no declaration or byte order mark can choose another encoding.
+            // Decode before parsing so that an XML declaration or byte order mark cannot select another encoding.
             var text = StrictUtf8.GetString(StripBom(document.Span));
             RejectLongTags(text);
             using var source = new StringReader(text);

@@ -12,7 +12,7 @@ internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
     private const string KeyAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     private const string SecretAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
-    /// <summary>A session that begins now.</summary>
+    /// <summary>Creates a session that starts at the current time.</summary>
     public CallerSession Begin(SessionKind kind, string name, int seconds)
     {
         // Truncate to the token's one-second precision so that the reported and enforced expiration times match.

@@ -14,7 +14,7 @@ internal sealed partial class BadRequestEvents(ILogger<BadRequestEvents> logger)
 
     public override bool IsEnabled(string name) => name == BadRequest;
 
-    [RequiresUnreferencedCode("The value is used as the interface that the event documents.")]
+    [RequiresUnreferencedCode("The payload is accessed through its documented interface, without reflection.")]
     public override void Write(string name, object? value)
     {
         if (value is not IFeatureCollection features

@@ -19,11 +19,11 @@ internal sealed class IntegrityGauges
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_running",
             () => checks.Scrub.Run is { State: CheckState.Running } ? 1 : 0,
-            description: "1 while a scrub runs.");
+            description: "1 while a scrub is running.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_read_bytes",
             () => checks.Scrub.Run?.Tally().BytesRead ?? 0,
-            description: "Bytes that the running or last scrub verified.");
+            description: "Bytes verified by the current or last scrub.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_damaged_blobs",
             () => checks.Scrub.Run?.Tally().Damaged ?? 0,

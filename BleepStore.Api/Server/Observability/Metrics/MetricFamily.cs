@@ -13,7 +13,7 @@ internal enum MetricKind
     Histogram,
 }
 
-/// <summary>One instrument and its series. Finding a known series allocates nothing.</summary>
+/// <summary>An instrument and its series. Looking up an existing series does not allocate.</summary>
 internal sealed class MetricFamily
 {
     /// <summary>A cardinality limit that protects memory and the scraper from unbounded labels.</summary>

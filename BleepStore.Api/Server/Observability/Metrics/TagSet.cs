@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>The tags of one series, as a key.</summary>
+/// <summary>A dictionary key that identifies a series by its tags.</summary>
 internal sealed class TagSet(ReadOnlySpan<KeyValuePair<string, object?>> tags)
 {
     public KeyValuePair<string, object?>[] Tags { get; } = tags.ToArray();
