@@ -36,7 +36,9 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
         await _store.StartAsync();
         await _store.RunMaintenanceAsync();
         (await _store.GetHealthAsync()).ShouldBe("degraded");
-        (await _store.RunSuccessfullyAsync("storage", "status")).ShouldContain("bleepstore storage claim");
+        var (exitCode, status) = await _store.RunAsync("storage", "status");
+        exitCode.ShouldBe(ExitCodes.Failure);
+        status.ShouldContain("bleepstore storage claim");
         (await _store.RunAsync("orphans", "purge", "--include-foreign")).ExitCode.ShouldBe(ExitCodes.Failure);
 
         await _store.SwapDatabaseAsync(PathOf("copy.db"));

@@ -35,7 +35,7 @@ public sealed class PostgresCloneTests
         await staging.StartAsync();
         await staging.DeleteAsync("key");
         await staging.RunMaintenanceAsync();
-        (await staging.RunSuccessfullyAsync("storage", "status")).ShouldContain("belongs to another database");
+        (await staging.RunAsync("storage", "status")).Output.ShouldContain("belongs to another database");
 
         await using var second = production.At(directory.Path);
         await using var reader = production.At(directory.Path);

@@ -25,7 +25,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
 
     public Command Create() => cli.CreateConfigured(
         "import",
-        "Copy a bucket from another S3 server, including versions, metadata, tags, locks and timestamps. Run it again to resume.",
+        "Copy a bucket from another S3 server, including versions, metadata, tags and timestamps. See docs/migration.md for limitations.",
         [_source, _to, _endpoint, _region, _url, _dryRun],
         RunAsync);
 

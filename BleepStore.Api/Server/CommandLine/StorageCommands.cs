@@ -18,8 +18,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
     [
         new Command("storage", "Check or confirm that the metadata owns the storage.")
         {
-            cli.CreateAdmin("status", "Show whether a running server's metadata matches its storage.", [], async (_, client, token)
-                => await cli.PrintAsync(await client.SendAsync("GET", "/admin/storage", body: null, token))),
+            cli.CreateAdmin("status", "Show whether a running server's metadata matches its storage. Exits 1 if it does not.", [], PrintStatusAsync),
             cli.CreateConfigured("claim", "Make this metadata the owner of the storage and resume deletion.", [_offline, _force, cli.AdminUrl], ClaimAsync),
         },
         new Command("orphans", "Manage blobs that the metadata does not reference.")
@@ -31,6 +30,14 @@ internal sealed class StorageCommands(CommandBuilder cli)
     ];
 
     private static string Flag(ParseResult parsed, Option<bool> option) => parsed.GetValue(option) ? "true" : "false";
+
+    private async Task<int> PrintStatusAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    {
+        var response = await client.SendAsync("GET", "/admin/storage", body: null, cancellationToken);
+        await cli.PrintAsync(response);
+        using var status = JsonDocument.Parse(response);
+        return status.RootElement.GetProperty("owned").GetBoolean() ? ExitCodes.Success : ExitCodes.Failure;
+    }
 
     private async Task<int> ClaimAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
     {

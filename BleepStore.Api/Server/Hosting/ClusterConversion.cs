@@ -103,7 +103,6 @@ internal sealed class ClusterConversion : IAsyncDisposable
     public async Task CopyRowsAsync(IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         await ImportState.RequireCompleteAsync(_store, cancellationToken);
-        await ImportState.RequireCompleteAsync(_store, cancellationToken);
         var wrapped = await _store.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
         var newKey = RootKeyFile.Open(options.RootKeyPath, environment.Variables.GetValueOrDefault(RootKeyFile.EnvironmentVariable), mayCreate: false);
         var oldKey = wrapped is [var credential] && !newKey.IsWrappedByCurrentKey(credential.WrappedSecret.Span) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : newKey;
