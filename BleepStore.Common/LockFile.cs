@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace BleepStore.Common;
 
-/// <summary>An exclusive lock on a file that records the holder's process ID for error messages.</summary>
+/// <summary>An exclusive lock on a file. The file contains the lock holder's process ID, for use in error messages.</summary>
 /// <remarks>The kernel releases the lock when the process exits, so a crash needs no cleanup. The file is never deleted.</remarks>
 internal sealed class LockFile : IDisposable
 {
@@ -61,7 +61,7 @@ internal sealed class LockFile : IDisposable
         holder = null;
         try
         {
-            // On Unix, only FileShare.None takes an exclusive lock, and it also prevents .NET from reading the holder.
+            // On Unix, only FileShare.None takes an exclusive lock. That lock also stops other .NET processes from reading the holder's ID from the file.
             return new LockFile(File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None));
         }
         catch (IOException) when (File.Exists(path))

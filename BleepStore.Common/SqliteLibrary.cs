@@ -41,7 +41,10 @@ internal static class SqliteLibrary
     private static int VersionOfBundled(Assembly assembly, DllImportSearchPath? searchPath)
         => NativeLibrary.TryLoad(BundledName, assembly, searchPath, out var handle) ? VersionOf(handle) : 0;
 
-    /// <summary>Loads the system library, or returns 0 if it is missing or older. It wins a tie because distributions backport fixes.</summary>
+    /// <summary>
+    /// Loads the system library, or returns 0 if it is missing or older than the bundled one. If the versions are equal, the system library is
+    /// preferred because distributions backport fixes.
+    /// </summary>
     private static nint LoadSystem(int bundledVersion)
     {
         foreach (var name in SystemNames)

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Checks whether a blob is queued for garbage collection, in which case it is not an orphan. New garbage rows are loaded on a cache miss. Garbage
+/// Checks whether a blob is queued for garbage collection, in which case it is not an orphan. New queue entries are loaded on a cache miss. Garbage
 /// never becomes live again, so positive results stay valid.
 /// </summary>
 internal sealed class GarbageIndex(IMetadataStore metadata)
@@ -59,7 +59,7 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
     {
         for (var count = PageSize; count == PageSize;)
         {
-            // Use no upper bound: the caller may have observed a commit that is not yet published.
+            // Use no upper bound: the caller may have observed a commit that PublishedSequence does not include yet.
             var page = await metadata.ReadGarbageAsync(_cursor, long.MaxValue, PageSize, cancellationToken);
             foreach (var entry in page)
             {

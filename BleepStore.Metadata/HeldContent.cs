@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// The data that a reader pins against garbage collection: individual blobs (including inline bodies), completed uploads with their manifests, or any
-/// number of blobs that match a predicate.
+/// The data that a reader pins against garbage collection: individual blobs (including small ones stored in the metadata), completed uploads with
+/// their part lists, or any number of blobs that match a predicate.
 /// </summary>
 public sealed record HeldContent
 {
@@ -49,18 +49,18 @@ public sealed class HeldContents
     private readonly HashSet<string> _uploads = new(StringComparer.Ordinal);
     private readonly List<(Func<UInt128, bool> Others, long Since)> _conditions = [];
 
-    /// <summary>Returns whether a reader has pinned this entry explicitly. Such a pin lasts until its response is sent.</summary>
+    /// <summary>Returns whether a reader has pinned this entry explicitly. Such a pin lasts until the reader's response is sent.</summary>
     public bool Names(GarbageEntry entry) => entry.Kind switch
     {
         GarbageKind.Segment => _blobs.Contains(entry.Segment!.BlobId),
-        // UnlistedParts entries are never pinned, because they are not part of the object.
+        // UnlistedParts entries are never pinned, because the completed object does not use those parts.
         GarbageKind.Upload => _uploads.Contains(entry.UploadId!),
         _ => false,
     };
 
     /// <summary>Returns whether a blob is pinned, either explicitly or by a predicate.</summary>
     /// <param name="blobId">The blob.</param>
-    /// <param name="droppedAt">Sequence of the command that made it garbage.</param>
+    /// <param name="droppedAt">The sequence number of the command that queued the blob for garbage collection.</param>
     public bool Holds(UInt128 blobId, long droppedAt)
     {
         if (_blobs.Contains(blobId))

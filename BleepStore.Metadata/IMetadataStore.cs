@@ -14,7 +14,7 @@ public interface IMetadataStore : IAsyncDisposable
     /// <summary>The engine name, such as <c>sqlite</c> or <c>memory</c>.</summary>
     string Engine { get; }
 
-    /// <summary>Whether acknowledged commands survive a restart. If false, the orphan sweep is skipped.</summary>
+    /// <summary>Whether acknowledged commands survive a restart. If false, the cleanup of blobs that have no metadata is skipped.</summary>
     bool IsDurable { get; }
 
     /// <summary>Whether several servers can use the store concurrently. Each then sends <see cref="Commands.ReportServer"/> heartbeats.</summary>
@@ -31,7 +31,9 @@ public interface IMetadataStore : IAsyncDisposable
     /// </summary>
     long? FreeBytes { get; }
 
-    /// <summary>The maximum size of <see cref="PutObject.InlineBody"/>, or 0 if inline bodies are unsupported.</summary>
+    /// <summary>
+    /// The maximum size of <see cref="PutObject.InlineBody"/>, or 0 if unsupported. An inline body is object data stored in the metadata itself.
+    /// </summary>
     int MaxInlineBytes { get; }
 
     /// <summary>Finds a bucket by name.</summary>
@@ -63,7 +65,9 @@ public interface IMetadataStore : IAsyncDisposable
     /// <summary>Finds a version and its inline body in one consistent read.</summary>
     ValueTask<ObjectWithBody?> FindVersionWithBodyAsync(long bucketId, string key, string versionId, CancellationToken cancellationToken);
 
-    /// <summary>Finds any version or delete marker by its order, which is how blob owner rows reference it.</summary>
+    /// <summary>
+    /// Finds any version or delete marker by its <see cref="ObjectRecord.Order"/>, which is how a <see cref="BlobOwner"/> refers to a version.
+    /// </summary>
     ValueTask<ObjectRecord?> FindVersionAsync(long bucketId, string key, long order, CancellationToken cancellationToken);
 
     /// <summary>The newest version of a key, which may be a delete marker; null when it has none.</summary>
@@ -91,7 +95,7 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<PartRecord>> ListPartsAsync(string uploadId, int after, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The chunk of a completed upload's manifest that holds the byte at <paramref name="offset"/> of the object; null past the end.
+    /// The chunk of a completed upload's manifest (part list) that holds the byte at <paramref name="offset"/> of the object; null past the end.
     /// </summary>
     ValueTask<ManifestChunk?> FindManifestChunkAsync(string uploadId, long offset, CancellationToken cancellationToken);
 
@@ -117,7 +121,10 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<IdentityRecord>> ListIdentitiesAsync(
         string accountId, IdentityKind kind, string? after, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Lists the wrapped store keys in id order. Root key rotation must rewrap each with <see cref="RewrapStoreKey"/>.</summary>
+    /// <summary>
+    /// Lists the store keys, which encrypt the data keys of objects, in id order. They are in turn encrypted with the root key (the master encryption
+    /// key), so rotating the root key must update each with <see cref="RewrapStoreKey"/>.
+    /// </summary>
     ValueTask<ImmutableArray<StoreKeyRecord>> ListStoreKeysAsync(CancellationToken cancellationToken);
 
     /// <summary>
@@ -130,8 +137,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reads garbage rows up to sequence <paramref name="upTo"/>, oldest first. New rows are only appended, so resuming after the last returned row
-    /// never misses one.
+    /// Reads the garbage collection queue up to sequence <paramref name="upTo"/>, oldest first. New rows are only appended, so resuming after the
+    /// last returned row never misses one.
     /// </summary>
     ValueTask<ImmutableArray<GarbageEntry>> ReadGarbageAsync(
         (long Sequence, int Ordinal)? after, long upTo, int limit, CancellationToken cancellationToken);
@@ -149,7 +156,9 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<DeadLetter>> ListDeadLettersAsync((long Sequence, int Ordinal)? after, int limit, CancellationToken cancellationToken)
         => ValueTask.FromResult(ImmutableArray<DeadLetter>.Empty);
 
-    /// <summary>Finds a blob's owner row, which exists until the blob is garbage collected.</summary>
+    /// <summary>
+    /// Finds a blob's owner row, which names the object version or part that uses the blob. The row exists until the blob is garbage collected.
+    /// </summary>
     ValueTask<BlobOwner?> FindBlobOwnerAsync(UInt128 blobId, CancellationToken cancellationToken);
 
     /// <summary>Finds an inline body. Returns null if it was garbage collected.</summary>
@@ -161,14 +170,14 @@ public interface IMetadataStore : IAsyncDisposable
     /// <summary>Lists blob owner rows in blob id order, for fsck.</summary>
     ValueTask<ImmutableArray<BlobOwner>> ListBlobOwnersAsync(UInt128? after, int limit, CancellationToken cancellationToken);
 
-    /// <summary>All boots of a node, oldest first.</summary>
+    /// <summary>Lists all recorded startups of a node, oldest first.</summary>
     ValueTask<ImmutableArray<BootRecord>> ListBootsAsync(uint node, CancellationToken cancellationToken);
 
-    /// <summary>Returns each registered server's latest heartbeat and the sequence at which the list is complete.</summary>
+    /// <summary>Returns each registered server's latest heartbeat and a sequence number. The list is complete as of that number.</summary>
     ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
         => ValueTask.FromResult((PublishedSequence, ImmutableArray<ServerRecord>.Empty));
 
-    /// <summary>Names of all storage backends that segments refer to.</summary>
+    /// <summary>Names of all storage backends that hold blobs, according to the metadata.</summary>
     ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken);
 
     /// <summary>

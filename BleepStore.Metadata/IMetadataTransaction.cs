@@ -14,7 +14,10 @@ public interface IMetadataTransaction
     /// <summary>The current command's sequence number. It is consumed only if the command writes.</summary>
     long Sequence { get; }
 
-    /// <summary>Allocates a strictly increasing order: the command time in ticks or the previous order plus one, whichever is greater.</summary>
+    /// <summary>
+    /// Allocates an order, the strictly increasing timestamp that sorts writes. It is <paramref name="time"/> in ticks or the previous order plus
+    /// one, whichever is greater.
+    /// </summary>
     long NextOrder(DateTimeOffset time);
 
     /// <summary>Allocates a unique bucket id.</summary>
@@ -104,13 +107,13 @@ public interface IMetadataTransaction
 
     void DeleteBlobOwner(UInt128 blobId);
 
-    /// <summary>Stores an inline body under its blob id.</summary>
+    /// <summary>Stores an inline body (object data kept in the metadata) under its blob id.</summary>
     void PutInlineBody(UInt128 blobId, ReadOnlyMemory<byte> body);
 
     /// <summary>Deletes an inline body if it exists.</summary>
     void DeleteInlineBody(UInt128 blobId);
 
-    /// <summary>Adds a garbage row with this command's sequence and the next ordinal.</summary>
+    /// <summary>Queues data for garbage collection. The row is keyed by this command's sequence number and an ordinal, its index within the command.</summary>
     void AddGarbage(GarbageKind kind, Segment? segment = null, string? uploadId = null, long bucketId = 0);
 
     void DeleteGarbage(long sequence, int ordinal);
@@ -165,10 +168,10 @@ public interface IMetadataTransaction
 
     void DeleteIdentity(string accountId, IdentityKind kind, string name);
 
-    /// <summary>Finds a wrapped store key.</summary>
+    /// <summary>Finds a store key, which encrypts the data keys of objects. The result is itself encrypted.</summary>
     ReadOnlyMemory<byte>? FindStoreKey(int id);
 
-    /// <summary>Inserts or replaces by number.</summary>
+    /// <summary>Inserts a store key, or replaces the one with the same id.</summary>
     void PutStoreKey(int id, ReadOnlyMemory<byte> wrappedKey);
 
     /// <summary>Returns a store property, or null if it is not set.</summary>
@@ -186,7 +189,7 @@ public interface IMetadataTransaction
     /// <summary>Lists the registered servers. Empty unless the store is shared.</summary>
     IReadOnlyList<ServerRecord> ListServers() => [];
 
-    /// <summary>Inserts or replaces by boot.</summary>
+    /// <summary>Inserts or replaces a server's record, keyed by the boot number that the server received at startup.</summary>
     void PutServer(ServerRecord server)
     {
     }
@@ -201,7 +204,7 @@ public interface IMetadataTransaction
 }
 
 /// <summary>An idempotency record that lets a retried conditional write return its original result.</summary>
-/// <param name="Id">Hash of access key, operation, bucket id, key and invocation id.</param>
+/// <param name="Id">A hash of the access key, operation, bucket id, object key and SDK invocation id.</param>
 /// <param name="Fingerprint">
 /// A hash of the payload digest and conditions; a different hash means a new request. For a queued write, the serialized command.
 /// </param>

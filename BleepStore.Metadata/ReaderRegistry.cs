@@ -7,15 +7,16 @@ namespace BleepStore.Metadata;
 /// <summary>
 /// Tracks active readers so that garbage collection never deletes data in use. It relies on sequence numbers, not clocks.
 /// <para>
-/// A reader calls <see cref="Enter"/> with the published sequence before its first query, which pins everything deleted after that
-/// sequence. It then looks up its records. Before any slow I/O, it calls <see cref="Registration.KeepOnly"/> to narrow the pin to the
-/// content it needs. It may keep that pin indefinitely.
+/// A reader calls <see cref="Enter"/> before its first query and passes the published sequence, the number of the latest visible command. This pins
+/// everything that later commands delete. The reader then looks up its records. Before any slow I/O, it calls <see cref="Registration.KeepOnly"/> to
+/// narrow the pin to the content it needs. It may keep that pin indefinitely.
 /// </para>
 /// <para>
-/// The collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. Unpinned garbage up to
-/// the oldest sequence is safe to delete. To see why, consider a blob deleted at sequence S. Any reader that found it entered below S. If that
-/// reader still pins its sequence, the oldest sequence is below S. If it has narrowed its pin, it published its content first, so the collector
-/// sees the blob as held. A reader that enters after the collector's check sees sequence S or later and cannot find the blob.
+/// The collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. Unpinned garbage up to the oldest
+/// sequence is safe to delete. To see why, consider a blob deleted at sequence S. Any reader that found it entered at a sequence below S. If that
+/// reader still pins its sequence, the oldest sequence is below S. If it has narrowed its pin, it recorded the content it needs before releasing its
+/// sequence, so the collector sees the blob as held. A reader that enters after the collector's check sees sequence S or later and cannot find the
+/// blob.
 /// </para>
 /// <para>
 /// A backup is a long-running reader. It pins all blobs with a <see cref="HeldContent.Others"/> predicate while it reads the metadata
@@ -81,8 +82,8 @@ public sealed class ReaderRegistry
     }
 
     /// <summary>
-    /// Returns this process's pins for a heartbeat. Call this after <see cref="OldestHere"/>. A reader that uses a predicate or has too many pins to
-    /// list lowers <paramref name="oldest"/> to its starting sequence instead.
+    /// Returns this process's pins for a heartbeat. Call this after <see cref="OldestHere"/>. A reader's pins cannot be listed if it uses a predicate
+    /// or has too many. In that case, <paramref name="oldest"/> is lowered to the sequence at which that reader entered.
     /// </summary>
     public (ImmutableArray<UInt128> Blobs, ImmutableArray<string> Uploads) NamedHere(ref long oldest)
     {
@@ -125,7 +126,7 @@ public sealed class ReaderRegistry
         /// <summary>The sequence at which the reader registered.</summary>
         internal long Since { get; }
 
-        /// <summary>All later deletions are pinned. Becomes <see cref="long.MaxValue"/> once the reader narrows its pin.</summary>
+        /// <summary>Data deleted after this sequence is pinned. Becomes <see cref="long.MaxValue"/> once the reader narrows its pin.</summary>
         internal long Sequence => Volatile.Read(ref _sequence);
 
         internal HeldContent? Content => Volatile.Read(ref _content);
@@ -156,6 +157,6 @@ public sealed class ReaderRegistry
 /// <param name="Servers">The other servers.</param>
 public sealed record ReadersElsewhere(long AsOf, ImmutableArray<ServerRecord> Servers)
 {
-    /// <summary>The sequence up to which the other servers need no garbage except what they have explicitly pinned.</summary>
+    /// <summary>The other servers no longer need data deleted at or before this sequence, unless they have pinned it explicitly.</summary>
     public long Oldest => Servers.Aggregate(AsOf, static (oldest, server) => Math.Min(oldest, server.OldestSequence));
 }

@@ -19,7 +19,8 @@ internal static class CommandParts
         => Of<TItem, TResult>(items, itemsPerPart, intent: null, (chunk, _) => part(chunk), join);
 
     /// <summary>
-    /// Splits a command that publishes events. Each part gets its own event id, because ordinals restart in every command and consumers drop duplicate ids.
+    /// Splits a command that publishes events. An event's id is a base id plus the event's index within its command. Each smaller command therefore
+    /// needs its own base id, or consumers would drop its events as duplicates.
     /// </summary>
     public static CommandParts<TResult>? Of<TItem, TResult>(
         ImmutableArray<TItem> items,

@@ -45,7 +45,9 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
     /// <summary>Whether the caller requested, and is authorized, to bypass governance retention.</summary>
     public bool BypassesGovernance { get; init; }
 
-    /// <summary>The idempotency key for a single conditional delete that has an SDK invocation id.</summary>
+    /// <summary>
+    /// The idempotency key for a conditional delete of one object. Set if the request has an SDK invocation id, which stays the same across retries.
+    /// </summary>
     public RetryIdentity? Retry { get; init; }
 
     public EventIntent? Event { get; init; }

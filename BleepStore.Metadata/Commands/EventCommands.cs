@@ -37,7 +37,7 @@ public sealed record GiveUpEvents : MetadataCommand<int>
 {
     public required ImmutableArray<DeadLetter> Letters { get; init; }
 
-    // Each new row replaces an existing one.
+    // Allowed on a full disk, because each dead-letter row replaces an outbox row.
 
     /// <inheritdoc/>
     public override bool FreesSpace => true;

@@ -23,8 +23,8 @@ public enum ExpirationKind
 public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0);
 
 /// <summary>
-/// Applies lifecycle expirations independently, provided that the rules have not changed since they were evaluated. Skips versions that were
-/// overwritten or retagged, are protected by Object Lock, or are retained by NewerNoncurrentVersions.
+/// Applies each lifecycle expiration independently of the others, provided that the rules have not changed since they were evaluated. Skips versions
+/// that were overwritten or retagged, are protected by Object Lock, or are retained by NewerNoncurrentVersions.
 /// </summary>
 public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
 {
@@ -98,7 +98,8 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 : new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // Older versions cannot appear later, so a lone delete marker is still alone if it is still the newest version.
+        // A delete marker expires only if its key has no other versions. Any version written since the rules were evaluated would be newer, so it is
+        // enough to check that the delete marker is still the newest.
         var version = transaction.FindVersion(BucketId, key, order);
         if (version is null || isNewest != (expiration.Kind == ExpirationKind.Marker) || !version.Tags.SequenceEqual(expiration.Version.Tags))
         {

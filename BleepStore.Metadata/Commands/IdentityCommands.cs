@@ -181,7 +181,7 @@ public sealed record CreateAccessKey : MetadataCommand<IdentityStatus>
     }
 }
 
-/// <summary>Replaces an access key's wrapped secret if it has not changed since it was read.</summary>
+/// <summary>Replaces an access key's encrypted secret, unless the stored value has changed since the caller read it.</summary>
 public sealed record RewrapCredential : MetadataCommand<IdentityStatus>
 {
     public required string AccessKey { get; init; }

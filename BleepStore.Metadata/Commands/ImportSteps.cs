@@ -3,13 +3,18 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Steps shared by the import commands. None of them creates garbage rows, because the exporting database may still use the blobs.</summary>
+/// <summary>
+/// Steps shared by the import commands. None of them queues blobs for garbage collection, because the exporting database may still use the blobs.
+/// </summary>
 internal static class ImportSteps
 {
     /// <summary>The most database rows that one imported row can change.</summary>
     public const int MaxChangesPerRow = 8;
 
-    /// <summary>Returns <paramref name="bucket"/> with the versioning and object lock of <paramref name="other"/>, which cannot be turned off.</summary>
+    /// <summary>
+    /// Returns <paramref name="bucket"/> with the versioning and object lock of <paramref name="other"/>, because an import must not turn either
+    /// feature off.
+    /// </summary>
     public static BucketRecord KeepProtection(BucketRecord bucket, BucketRecord? other) => other switch
     {
         { ObjectLockEnabled: true } when !bucket.ObjectLockEnabled
@@ -40,7 +45,7 @@ internal static class ImportSteps
             ? current
             : transaction.FindVersion(bucketId, version.Key, version.VersionId);
 
-    /// <summary>Inserts a version into the key's history according to its order.</summary>
+    /// <summary>Inserts a version into the key's history at the position given by <see cref="ObjectRecord.Order"/>.</summary>
     public static void InsertVersion(this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ReadOnlyMemory<byte> inlineBody)
     {
         var objects = 0;
@@ -74,7 +79,9 @@ internal static class ImportSteps
         transaction.RemoveFromHistory(bucketId, version, transaction.FindObject(bucketId, version.Key));
     }
 
-    /// <summary>Deletes the owner rows and inline bodies of segments.</summary>
+    /// <summary>
+    /// Deletes the metadata row of each segment (piece of object data). That row either holds the data itself or maps a blob to its object or part.
+    /// </summary>
     public static void ReleaseSegments(this IMetadataTransaction transaction, ImmutableArray<Segment> segments)
     {
         foreach (var segment in segments)

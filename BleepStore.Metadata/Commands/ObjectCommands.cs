@@ -4,11 +4,11 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>The idempotency key of a conditional write that a client may retry. See <see cref="RememberedOperation"/>.</summary>
-/// <param name="Id">Hash of access key, operation, bucket id, key and invocation id.</param>
+/// <param name="Id">A hash of the access key, operation, bucket id, object key and SDK invocation id, which stays the same across retries.</param>
 /// <param name="Fingerprint">Hash of payload digest and conditions.</param>
 public sealed record RetryIdentity(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Fingerprint)
 {
-    /// <summary>How long the result is retained, measured in command time.</summary>
+    /// <summary>How long the result is retained, measured by the timestamps of later commands.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(15);
 }
 
@@ -19,10 +19,10 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 
     public required long BucketId { get; init; }
 
-    /// <summary>The object; order, version id and last modified are assigned by the store.</summary>
+    /// <summary>The object. The store assigns its <see cref="ObjectRecord.Order"/>, version id and modification time.</summary>
     public required ObjectRecord Object { get; init; }
 
-    /// <summary>The bytes of the object's <see cref="SegmentKind.Inline"/> segment; empty when it has none.</summary>
+    /// <summary>The object's data if it is stored in the metadata (<see cref="SegmentKind.Inline"/>); otherwise empty.</summary>
     public ReadOnlyMemory<byte> InlineBody { get; init; }
 
     /// <summary>A random value used to generate the version id in a versioned bucket.</summary>
@@ -121,7 +121,10 @@ public sealed record SetObjectAcl : MetadataCommand<WriteOutcome>
 
     public required AccessControlList Acl { get; init; }
 
-    /// <summary>The required order of the version, which ties the change to the version that was authorized. Null skips the check.</summary>
+    /// <summary>
+    /// The <see cref="ObjectRecord.Order"/> that the version must have, so that the change fails if the object was replaced after authorization. Null
+    /// skips the check.
+    /// </summary>
     public long? ObjectOrder { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -145,7 +148,10 @@ public sealed record SetObjectTags : MetadataCommand<WriteOutcome>
 
     public required ImmutableArray<KeyValuePair<string, string>> Tags { get; init; }
 
-    /// <summary>The required order of the version, which ties the change to the version that was authorized. Null skips the check.</summary>
+    /// <summary>
+    /// The <see cref="ObjectRecord.Order"/> that the version must have, so that the change fails if the object was replaced after authorization. Null
+    /// skips the check.
+    /// </summary>
     public long? ObjectOrder { get; init; }
 
     public EventIntent? Event { get; init; }

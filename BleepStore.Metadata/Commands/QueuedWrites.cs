@@ -4,13 +4,19 @@ using BleepStore.Metadata.RecordEncoding;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Stores queued writes as idempotency records. The fingerprint field holds the serialized command until it runs.</summary>
+/// <summary>
+/// Stores writes that were accepted but have not run yet. Each is saved as a <see cref="RememberedOperation"/>, whose fingerprint field holds the
+/// serialized command until the write runs.
+/// </summary>
 internal static class QueuedWrites
 {
-    /// <summary>The base order for queued writes. It exceeds any timestamp, so queued writes never expire.</summary>
+    /// <summary>
+    /// Added to a queued write's <see cref="RememberedOperation.Order"/>, the timestamp by which records expire. The sum is later than any real time,
+    /// so queued writes never expire.
+    /// </summary>
     public const long FirstOrder = 1L << 62;
 
-    /// <summary>How long a result is retained, measured in command time.</summary>
+    /// <summary>How long a result is retained, measured by the timestamps of later commands.</summary>
     public static readonly TimeSpan Retention = RetryIdentity.Memory;
 
     public static byte[] Encode(PutObject write) => JsonSerializer.SerializeToUtf8Bytes(write, RecordJsonContext.Default.PutObject);

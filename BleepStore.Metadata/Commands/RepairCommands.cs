@@ -22,10 +22,13 @@ public sealed record AdjustCounters : MetadataCommand<bool>
     }
 }
 
-/// <summary>Recreates a missing blob owner row. Returns false if the row exists or the object or part does not reference the blob.</summary>
+/// <summary>
+/// Recreates a missing owner row, which maps a blob to its object version or part. Returns false if the row already exists, or if that version or
+/// part does not reference the blob.
+/// </summary>
 public sealed record RestoreBlobOwner : MetadataCommand<bool>
 {
-    /// <summary>The row to create. Its backend is copied from the referencing segment.</summary>
+    /// <summary>The row to create. Its backend is copied from the version's or part's reference to the blob.</summary>
     public required Records.BlobOwner Owner { get; init; }
 
     /// <inheritdoc/>

@@ -10,11 +10,13 @@ public enum ServerStanding
 
     Member,
 
-    /// <summary>The server is the maintenance leader.</summary>
+    /// <summary>The server is the leader, which runs background maintenance for the whole store.</summary>
     Leader,
 }
 
-/// <summary>Records a server's heartbeat and active reads in a shared store. The server becomes leader if there is none.</summary>
+/// <summary>
+/// Records a server's heartbeat and active reads in a store that several servers share. If the store has no leader, this server becomes the leader.
+/// </summary>
 public sealed record ReportServer : MetadataCommand<ServerStanding>
 {
     /// <summary>The heartbeat. Beat numbers start at 1.</summary>
@@ -39,7 +41,7 @@ public sealed record ReportServer : MetadataCommand<ServerStanding>
     }
 }
 
-/// <summary>Removes a stopping or unresponsive server from a shared store. Its later commits are rejected.</summary>
+/// <summary>Removes a stopping or unresponsive server from a shared store. That server's later commits are rejected.</summary>
 public sealed record RemoveServer : MetadataCommand<bool>
 {
     public required uint Boot { get; init; }

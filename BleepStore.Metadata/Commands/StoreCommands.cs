@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Deletes processed garbage rows and their blob, part and manifest rows. Callers pass at most 1,000 of each.</summary>
+/// <summary>
+/// Deletes processed garbage rows (entries in the garbage collection queue) and the metadata of the data they refer to. Callers pass at most 1,000
+/// items in each list.
+/// </summary>
 public sealed record CollectGarbage : MetadataCommand<bool>
 {
     /// <summary>The garbage rows that have been processed.</summary>
@@ -15,7 +18,7 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     /// <summary>Part rows whose blobs were deleted.</summary>
     public ImmutableArray<(string UploadId, int PartNumber)> Parts { get; init; } = [];
 
-    /// <summary>Uploads whose manifests are to be deleted.</summary>
+    /// <summary>Uploads whose manifests (part lists) are to be deleted.</summary>
     public ImmutableArray<string> Manifests { get; init; } = [];
 
     /// <inheritdoc/>
@@ -196,12 +199,15 @@ public sealed record DeleteCredential : MetadataCommand<bool>
     }
 }
 
-/// <summary>Registers a node startup and returns a boot number higher than any recorded in the metadata or the storage root.</summary>
+/// <summary>
+/// Registers a node startup and returns its boot number, which identifies this run of the server. The number is higher than any recorded in the
+/// metadata or the storage backend.
+/// </summary>
 public sealed record StartBoot : MetadataCommand<uint>
 {
     public required uint Node { get; init; }
 
-    /// <summary>The highest boot number in the storage root, or 0 for a new root.</summary>
+    /// <summary>The highest boot number recorded in the storage backend, or 0 if the storage is new.</summary>
     public required uint RootHighestBoot { get; init; }
 
     /// <summary>The server's first heartbeat, or null if the store is not shared. The command assigns its boot number.</summary>
@@ -217,7 +223,7 @@ public sealed record StartBoot : MetadataCommand<uint>
         transaction.PutBoot(new BootRecord(Node, boot, Swept: false));
         if (Server is not null)
         {
-            // Register in the same transaction, or another server could treat this boot as dead and sweep its first blobs.
+            // Register in the same transaction, or another server could conclude that this server has stopped and delete its first blobs as orphans.
             transaction.PutServer(Server with { Boot = boot });
         }
 
@@ -225,7 +231,7 @@ public sealed record StartBoot : MetadataCommand<uint>
     }
 }
 
-/// <summary>Records that a boot's orphaned blobs have been swept.</summary>
+/// <summary>Records that the unreferenced blobs left by one run of a server have been cleaned up.</summary>
 public sealed record MarkBootSwept : MetadataCommand<bool>
 {
     public required uint Node { get; init; }

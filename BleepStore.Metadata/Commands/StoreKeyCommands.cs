@@ -2,7 +2,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Adds a wrapped store key unless its id exists. Returns the stored key in either case.</summary>
+/// <summary>
+/// Adds a store key, which encrypts the data keys of objects, unless its id is taken. Returns the encrypted key that is now saved under that id.
+/// </summary>
 public sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
 {
     public required int Id { get; init; }

@@ -10,7 +10,7 @@ internal static class TransactionSteps
     public static BucketRecord? FindBucket(this IMetadataTransaction transaction, string name, long bucketId)
         => transaction.FindBucket(name) is { } bucket && bucket.BucketId == bucketId ? bucket : null;
 
-    /// <summary>Stores a record's inline body and an owner row for each of its blobs.</summary>
+    /// <summary>Links data to an object or part. Inline data is stored in the metadata itself; each blob gets a row that names its owner.</summary>
     public static void AttachData(
         this IMetadataTransaction transaction, ImmutableArray<Segment> segments, ReadOnlyMemory<byte> inlineBody, BlobOwner owner)
     {

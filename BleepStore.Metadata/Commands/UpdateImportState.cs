@@ -10,12 +10,12 @@ internal sealed record UpdateImportState : MetadataCommand<bool>
 
     public required string Value { get; init; }
 
-    /// <summary>The highest boot number when the import was planned.</summary>
+    /// <summary>The highest boot number (a counter of server starts) when the import was planned.</summary>
     public required uint ExpectedBoot { get; init; }
 
     /// <summary>
-    /// The id that an unused database takes over, or null to keep its id. It changes together with the state, so a crash cannot leave an empty
-    /// database that has the exported store's id.
+    /// The id that an unused database takes over, or null to keep its id. The id and the import state change in one transaction, so a crash cannot
+    /// leave an empty database that has the exported store's id.
     /// </summary>
     public string? StoreId { get; init; }
 

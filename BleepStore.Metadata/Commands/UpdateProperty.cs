@@ -1,6 +1,9 @@
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Compares and swaps a store property. Returns false, and changes nothing, if the property does not have the expected value.</summary>
+/// <summary>
+/// Compares and swaps a store property, a small named value that describes this database. Returns false, and changes nothing, if the property does
+/// not have the expected value.
+/// </summary>
 /// <seealso cref="IMetadataStore.FindPropertyAsync"/>
 public sealed record UpdateProperty : MetadataCommand<bool>
 {

@@ -49,7 +49,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
     /// <summary>The part; its time is assigned by the store.</summary>
     public required PartRecord Part { get; init; }
 
-    /// <summary>The bytes of the part's <see cref="SegmentKind.Inline"/> segment; empty when it has none.</summary>
+    /// <summary>The part's data if it is stored in the metadata (<see cref="SegmentKind.Inline"/>); otherwise empty.</summary>
     public ReadOnlyMemory<byte> InlineBody { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -98,7 +98,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
 /// <summary>Completes a multipart upload without copying data. The object references the upload, and a manifest lists its parts.</summary>
 public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 {
-    /// <summary>How long the result is retained for retries, measured in command time.</summary>
+    /// <summary>How long the result is retained for retries, measured by the timestamps of later commands.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromHours(24);
 
     public required string Bucket { get; init; }
@@ -107,13 +107,13 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 
     public required string UploadId { get; init; }
 
-    /// <summary>The object to create. The store assigns its upload id, order and modification time.</summary>
+    /// <summary>The object to create. The store assigns its upload id, <see cref="ObjectRecord.Order"/> and modification time.</summary>
     public required ObjectRecord Object { get; init; }
 
-    /// <summary>The listed parts in ascending order.</summary>
+    /// <summary>The parts that the client listed, in ascending order.</summary>
     public required ImmutableArray<ManifestPart> Parts { get; init; }
 
-    /// <summary>The <see cref="DigestParts"/> value of the parts that the request validated. The command fails if any has changed.</summary>
+    /// <summary>The <see cref="DigestParts"/> value of the parts that the request validated. The command fails if any of those parts has changed.</summary>
     public required ReadOnlyMemory<byte> PartsDigest { get; init; }
 
     /// <summary>The SHA-256 of the client's part list. A retry with the same list returns the same result.</summary>

@@ -9,14 +9,14 @@ namespace BleepStore.Metadata.Commands;
 internal static class VersionSteps
 {
     /// <summary>
-    /// Stores a new current object and updates counters, blob owners and garbage. Keeps the previous object as a noncurrent version if the bucket's
-    /// versioning state requires it.
+    /// Stores a new current object and updates the bucket's counters. Links the new blobs to the object and queues replaced data for garbage
+    /// collection. Keeps the previous object as a noncurrent version if the bucket's versioning state requires it.
     /// </summary>
-    /// <param name="record">The object; order, version id and time are assigned.</param>
-    /// <param name="inlineBody">Bytes of its inline segment.</param>
+    /// <param name="record">The object. This method assigns its <see cref="ObjectRecord.Order"/>, version id and modification time.</param>
+    /// <param name="inlineBody">The object's data if it is stored in the metadata; otherwise empty.</param>
     /// <param name="before">The current object; null when there is none.</param>
     /// <param name="salt">A random value used to generate the version id.</param>
-    /// <param name="time">Command time.</param>
+    /// <param name="time">The command's timestamp.</param>
     public static ObjectRecord PutCurrent(
         this IMetadataTransaction transaction,
         BucketRecord bucket,
@@ -77,8 +77,8 @@ internal static class VersionSteps
     }
 
     /// <summary>
-    /// Permanently deletes a version or delete marker, promoting the next version if it was the newest. Returns false without changes if Object Lock
-    /// prevents it. All version deletions must go through this method.
+    /// Permanently deletes a version or delete marker. If it was the newest, the next older version takes its place. Returns false without changes if
+    /// Object Lock prevents the deletion. All version deletions must go through this method.
     /// </summary>
     public static bool TryRemove(
         this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ObjectRecord? current, DateTimeOffset time, bool bypassesGovernance)
@@ -93,7 +93,7 @@ internal static class VersionSteps
         return true;
     }
 
-    /// <summary>Deletes a version's row and promotes the next version if needed. The caller is responsible for its lock and its data.</summary>
+    /// <summary>Deletes a version's row and promotes the next version if needed. The caller must check Object Lock and release the version's data.</summary>
     public static void RemoveFromHistory(this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ObjectRecord? current)
     {
         var objects = 0;

@@ -62,7 +62,7 @@ public enum WriteStatus
 }
 
 /// <summary>The result of a write.</summary>
-/// <param name="Order">The order assigned by the store, also used as the event sequencer.</param>
+/// <param name="Order">A unique, increasing timestamp that the store assigns to the write. Also used as the event sequencer.</param>
 /// <param name="VersionId">The id of the version written or deleted, or null in an unversioned bucket.</param>
 /// <param name="LastModified">The object's modification time.</param>
 /// <param name="OwnerId">The existing bucket's owner, for <see cref="WriteStatus.BucketExists"/>.</param>

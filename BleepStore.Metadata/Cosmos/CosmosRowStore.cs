@@ -32,7 +32,7 @@ internal sealed class CosmosRowStore : IRowStore
     /// <inheritdoc/>
     public string Name => "cosmos";
 
-    // Reserve one operation for the head and one for the change log used by snapshots.
+    // Reserve one operation for the head (the row that every commit updates) and one for the change log used by snapshots.
 
     /// <inheritdoc/>
     public RowLimits Limits { get; } = new(RowsPerCommit: MaxOperations - 2, BytesPerCommit: 1_000_000, BytesPerRow: 1_000_000, InlineBytes: 0);

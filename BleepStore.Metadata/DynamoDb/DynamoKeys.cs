@@ -23,7 +23,7 @@ internal static class DynamoKeys
     private const int KindBytes = 1;
     private const int KindAndBucketBytes = KindBytes + sizeof(long);
 
-    /// <summary>The reserved key of the head item.</summary>
+    /// <summary>The reserved key of the head, the item that every commit updates.</summary>
     public static Dictionary<string, AttributeValue> Head { get; } = new() { [Partition] = Value([0]), [Sort] = Value([0]) };
 
     public static byte[] PartitionOf(RowKey key) => key.Bytes[..PartitionLength(key)];

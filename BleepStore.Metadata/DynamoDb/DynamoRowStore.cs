@@ -27,8 +27,8 @@ internal sealed class DynamoRowStore : IRowStore
     /// <inheritdoc/>
     public string Name => "dynamodb";
 
-    // Reserve one action for the head and one for the change log used by snapshots. Inline bodies are disabled: each would cost as much as five
-    // requests and push listing pages past 1 MB.
+    // Reserve one action for the head (the row that every commit updates) and one for the change log used by snapshots. Small objects are not stored
+    // inline in the table, because each would cost as much as five requests and push listing pages past 1 MB.
 
     /// <inheritdoc/>
     public RowLimits Limits { get; } = new(RowsPerCommit: MaxActions - 2, BytesPerCommit: 3_500_000, BytesPerRow: 390_000, InlineBytes: 0);
@@ -71,7 +71,7 @@ internal sealed class DynamoRowStore : IRowStore
     /// <inheritdoc/>
     public async ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken)
     {
-        // The ARN's account, but not its Region, which changes when a global table fails over.
+        // Use the account from the table's ARN. Omit the Region, because it changes when a global table fails over.
         var table = await SendAsync(token => _client.DescribeTableAsync(_table, token), isCommit: false, cancellationToken);
         return $"{Name} {table.Table.TableArn?.Split(':').ElementAtOrDefault(4)}/{_table}";
     }

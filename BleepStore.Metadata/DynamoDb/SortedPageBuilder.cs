@@ -4,8 +4,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// Sorts scanned items by their full keys. Items that share their first <see cref="DynamoKeys.TruncatedLength"/> bytes arrive in hash order and are buffered
-/// until the group is complete.
+/// Sorts scanned items by their full keys. Long keys are stored as a prefix plus a hash. Items whose keys share their first
+/// <see cref="DynamoKeys.TruncatedLength"/> bytes arrive in hash order and are buffered until the group is complete.
 /// </summary>
 internal sealed class SortedPageBuilder(byte[] partition, RowKey from, RowKey to, int limit)
 {

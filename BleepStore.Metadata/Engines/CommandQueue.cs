@@ -3,8 +3,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Metadata.Engines;
 
 /// <summary>
-/// A bounded queue of commands for the committer. Small and large commands have separate FIFO queues that are served alternately, so a batch of small
-/// commands waits for at most one large command. Canceled commands are removed from the queue.
+/// A bounded queue of commands for the committer, the thread that writes metadata. Small and large commands have separate FIFO queues that are served
+/// alternately, so a batch of small commands waits for at most one large command. Canceled commands are removed from the queue.
 /// </summary>
 /// <param name="limit">The maximum number of queued commands.</param>
 /// <param name="bytesLimit">The maximum estimated size of all queued commands.</param>

@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Engines;
 /// <summary>A queued command and its completion.</summary>
 internal abstract class PendingCommand
 {
-    /// <summary>The queue node, or null after the command is taken or canceled.</summary>
+    /// <summary>The queue node, or null after the command is dequeued or canceled.</summary>
     public LinkedListNode<PendingCommand>? Node { get; set; }
 
     public abstract int SizeBytes { get; }
@@ -57,7 +57,7 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
         _completion.TrySetException(error);
     }
 
-    /// <summary>Removes the command from the queue if it is canceled before the committer takes it.</summary>
+    /// <summary>Removes the command from the queue if it is canceled before the writer thread dequeues it.</summary>
     public void RegisterCancellation(CommandQueue queue, CancellationToken cancellationToken)
     {
         _cancellation = cancellationToken.UnsafeRegister(

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace BleepStore.Metadata.Engines;
 
 /// <summary>
-/// Caches frequently read rows. With a single writer the cache is never stale, because changed rows are invalidated before their commit is published.
-/// With multiple writers, entries expire after a TTL. Missing rows are not cached.
+/// Caches frequently read rows. With a single writer the cache is never stale, because changed rows are invalidated before their commit is
+/// acknowledged. With multiple writers, entries expire after a TTL. Missing rows are not cached.
 /// </summary>
 /// <typeparam name="TRow">The record type.</typeparam>
 /// <param name="limit">The capacity. The cache is cleared when it is full.</param>
@@ -50,8 +50,7 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
     public void MarkChanged(string key) => _changed.Add(key);
 
     /// <summary>
-    /// Invalidates the marked rows, including any from rolled-back transactions. Call this on the writer thread after the commit and before
-    /// publishing it.
+    /// Invalidates the marked rows, including any from rolled-back transactions. Call this on the writer thread after the commit and before acknowledging it.
     /// </summary>
     public void InvalidateChanged()
     {

@@ -22,7 +22,7 @@ internal sealed class RowCaches(TimeSpan? maxAge = null, TimeProvider? time = nu
     public static string IdentityKey(string accountId, IdentityKind kind, string name)
         => string.Concat(accountId, "\n", Enum.GetName(kind), "\n" + IdentityRecord.KeyOf(name));
 
-    /// <summary>Invalidates changed rows. Call this after the commit and before publishing it.</summary>
+    /// <summary>Invalidates changed rows. Call this after the commit and before acknowledging it.</summary>
     public void InvalidateChanged()
     {
         Buckets.InvalidateChanged();

@@ -13,7 +13,7 @@ namespace BleepStore.Metadata.Etcd;
 /// </summary>
 internal sealed class EtcdFailoverClient : IDisposable
 {
-    // A request forwarded to a failed leader gets no response. An election takes about this long.
+    // A request forwarded to a failed leader gets no response, so give up after about the time it takes to elect a new leader.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FailbackInterval = TimeSpan.FromSeconds(10);
@@ -67,7 +67,7 @@ internal sealed class EtcdFailoverClient : IDisposable
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
         => SendAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options), isCommit: false, cancellationToken);
 
-    /// <summary>Watches for changes on one member until it fails or loses its leader.</summary>
+    /// <summary>Watches for changes on one member until that member fails or loses its leader.</summary>
     /// <exception cref="RowStoreException">The watch failed or was closed.</exception>
     public async IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -5,14 +5,17 @@ using Grpc.Core;
 
 namespace BleepStore.Metadata.Etcd;
 
-/// <summary>Stores rows as etcd keys. A commit returns once a quorum has persisted it. The head version is the head key's modification revision.</summary>
+/// <summary>
+/// Stores rows as etcd keys. A commit returns once a quorum has persisted it. Every commit updates one key, the head, whose modification revision
+/// serves as the version for compare-and-swap.
+/// </summary>
 internal sealed class EtcdRowStore : IRowStore
 {
     // Transaction limits for etcd's default and raised --max-txn-ops and --max-request-bytes settings.
     private const int DefaultOperations = 128;
     private const int RaisedOperations = 4096;
 
-    // Each row takes about 50 µs to apply.
+    // Large commands are split at this many rows so that they do not delay other writes. Each row takes about 50 µs to apply.
     private const int RowsPerPart = 768;
     private const int DefaultBytes = 1_400_000;
     private const int RaisedBytes = 8 << 20;

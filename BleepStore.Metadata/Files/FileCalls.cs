@@ -19,7 +19,7 @@ internal static partial class FileCalls
     private const uint BasicFields = 0x7ff;
     private const int BlockSize = 512;
 
-    // Resolve symbols through the main program so that LD_PRELOAD can intercept these calls, as it does SQLite's.
+    // Resolve symbols through the main program so that LD_PRELOAD can intercept these calls, just as it intercepts SQLite's calls.
     static FileCalls() => NativeLibrary.SetDllImportResolver(
         typeof(FileCalls).Assembly, static (name, _, _) => name == "libc" ? NativeLibrary.GetMainProgramHandle() : 0);
 

@@ -16,7 +16,8 @@ namespace BleepStore.Metadata.Firestore;
 
 /// <summary>
 /// Stores rows as documents in one Firestore collection. Document ids are hashes of the row keys, which avoids hotspots in the id index. The key
-/// itself is an automatically indexed field. The head version is the head document's update time.
+/// itself is an automatically indexed field. Every commit updates one document, the head, whose update time serves as the version for
+/// compare-and-swap.
 /// </summary>
 internal sealed class FirestoreRowStore : IRowStore
 {

@@ -4,7 +4,9 @@ namespace BleepStore.Metadata.Listing;
 /// <param name="Kind">How to interpret <paramref name="Key"/>.</param>
 /// <param name="Key">A key or a prefix.</param>
 /// <param name="UploadId">With <see cref="KeyBoundKind.At"/>, skips the key's uploads up to and including this id. Empty skips none.</param>
-/// <param name="BelowOrder">With <see cref="KeyBoundKind.At"/>, skips the key's versions with this order or higher. The default skips none.</param>
+/// <param name="BelowOrder">
+/// With <see cref="KeyBoundKind.At"/>, skips the key's versions whose order (unique write timestamp) is this value or higher. The default skips none.
+/// </param>
 internal readonly record struct KeyBound(KeyBoundKind Kind, string Key, string UploadId = "", long BelowOrder = long.MaxValue)
 {
     /// <summary>Whether the position is between two versions of the same key.</summary>

@@ -20,7 +20,7 @@ public sealed record ObjectPage(ImmutableArray<ObjectRecord> Objects, ImmutableA
 /// <param name="Prefix">The key prefix to filter by. May be empty.</param>
 /// <param name="Delimiter">The delimiter used to group keys into common prefixes, or empty for none.</param>
 /// <param name="KeyMarker">The key to start after.</param>
-/// <param name="UploadIdMarker">If set, also lists the marker key's uploads with a greater upload id.</param>
+/// <param name="UploadIdMarker">If set, also lists the uploads of <paramref name="KeyMarker"/> that have a greater upload id.</param>
 /// <param name="Limit">The maximum combined number of uploads and common prefixes.</param>
 public sealed record UploadListQuery(string Prefix, string Delimiter, string? KeyMarker, string? UploadIdMarker, int Limit);
 
@@ -42,8 +42,8 @@ public sealed record UploadPage(
 /// <param name="Delimiter">The delimiter used to group keys into common prefixes, or empty for none.</param>
 /// <param name="KeyMarker">The key to start after.</param>
 /// <param name="VersionIdMarker">
-/// If set, also lists the marker key's older versions, even if this version was deleted. If its position cannot be determined, the listing restarts
-/// at the key's newest version.
+/// If set, also lists the versions of <paramref name="KeyMarker"/> that are older than this one, even if this one was deleted. If its position cannot
+/// be determined, the listing restarts at the key's newest version.
 /// </param>
 /// <param name="Limit">The maximum combined number of versions, delete markers and common prefixes.</param>
 public sealed record VersionListQuery(string Prefix, string Delimiter, string? KeyMarker, string? VersionIdMarker, int Limit);

@@ -34,8 +34,8 @@ internal static class PrefixListing
         KeyBound? within = null;
         if (query is { KeyMarker: { } key, VersionIdMarker: { } versionId })
         {
-            // A deleted null version has no known position. Repeat entries rather than skip them: clients that empty a bucket page by page rely on
-            // this.
+            // If the previous page ended at a null version that has since been deleted, its position is unknown. Restart at the key's newest version,
+            // which may repeat entries but skips none; clients that empty a bucket page by page rely on this.
             within = (marker?.Order ?? VersionIds.FindOrder(versionId)) is { } order ? KeyBound.Below(key, order) : KeyBound.At(key);
         }
 
@@ -53,7 +53,7 @@ internal static class PrefixListing
             return KeyBound.At(prefix);
         }
 
-        // S3 omits any common prefix that is less than or equal to the marker, including the one that contains it.
+        // S3 omits any common prefix that is less than or equal to the marker, including the prefix that the marker starts with.
         if (CommonPrefix(after, prefix, delimiter) is { } passed)
         {
             return KeyBound.PastPrefix(passed);

@@ -54,7 +54,7 @@ internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor
             _hasObject = objects.MoveNext();
         }
 
-        // If the marker version was deleted since the previous page, the next version may now be the latest.
+        // If the last version on the previous page has since been deleted, the next version may now be the latest.
         hasNewer = hasNewer
             || (versions.Seek(KeyBound.At(bound.Key)) && versions.Key == bound.Key && versions.Current.Order >= bound.BelowOrder);
         _hasVersion = versions.Seek(bound);

@@ -177,7 +177,7 @@ internal sealed class LocalRowStore : IRowStore
         var file = MetadataFiles.CreatePrivate(path, FileShare.Read);
         try
         {
-            // Only the last line carries the head version, which marks the file as complete.
+            // Only the last line carries a nonzero version number, which marks the file as complete.
             var (head, rows) = (_state.Head, _state.Rows);
             for (var next = 0; head is not null && next < rows.Count; next += RowsPerLine)
             {

@@ -25,7 +25,7 @@ internal sealed record MemoryState
     /// <summary>Noncurrent versions and delete markers.</summary>
     public OrderedMap<RowKey, ObjectRecord> Versions { get; init; } = new(RowKeyOrder.Instance, Bytes);
 
-    /// <summary>Orders of <see cref="Versions"/> by bucket, key and version id.</summary>
+    /// <summary>Maps a bucket, key and version id to the version's order, the unique write timestamp by which <see cref="Versions"/> is sorted.</summary>
     public OrderedMap<RowKey, long> VersionOrders { get; init; } = new(RowKeyOrder.Instance, None);
 
     public OrderedMap<RowKey, (UploadRecord Upload, long LastActivity)> Uploads { get; init; } =

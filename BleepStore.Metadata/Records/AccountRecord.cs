@@ -16,7 +16,7 @@ public enum CredentialOrigin
     Admin = 2,
 }
 
-/// <summary>An access key. Its secret is wrapped with the root key and never stored in plaintext.</summary>
+/// <summary>An access key. Its secret is encrypted with the root key (the store's master encryption key) and never stored in plaintext.</summary>
 public sealed record CredentialRecord
 {
     public required string AccessKey { get; init; }
@@ -30,10 +30,10 @@ public sealed record CredentialRecord
 
     public required string DisplayName { get; init; }
 
-    /// <summary>Whether the key has full permissions in its account.</summary>
+    /// <summary>Whether the access key has full permissions in its account.</summary>
     public bool IsAccountRoot { get; init; }
 
-    /// <summary>True for the one key that may use the admin API without a policy.</summary>
+    /// <summary>True for the one access key that may use the admin API without a policy.</summary>
     public bool IsStoreRoot { get; init; }
 
     public bool Active { get; init; } = true;

@@ -13,7 +13,7 @@ public enum VersioningState
 /// <summary>A bucket and its configuration.</summary>
 public sealed record BucketRecord
 {
-    /// <summary>A store-assigned id that prefixes the keys of the bucket's rows. Never reused.</summary>
+    /// <summary>A store-assigned id that prefixes the database keys of the bucket's rows. Never reused.</summary>
     public long BucketId { get; init; }
 
     public required string Name { get; init; }

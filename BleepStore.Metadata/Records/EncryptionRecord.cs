@@ -17,7 +17,10 @@ public enum EncryptionMode
 /// <param name="WrappedKey">The wrapped data key. Opaque to the metadata layer.</param>
 public sealed record EncryptionRecord(EncryptionMode Mode, ReadOnlyMemory<byte> WrappedKey)
 {
-    /// <summary>The wrapping key: a store key number for SSE-S3, the id or ARN given by the client for SSE-KMS, or empty for SSE-C.</summary>
+    /// <summary>
+    /// Identifies the key that wraps the data key. For SSE-S3, this is a <see cref="StoreKeyRecord.Id"/>. For SSE-KMS, it is the id or ARN that the
+    /// client sent. For SSE-C, it is empty.
+    /// </summary>
     public string KeyId { get; init; } = "";
 
     /// <summary>Encryption context of SSE-KMS as the client sent it (base64 of JSON); null for none.</summary>

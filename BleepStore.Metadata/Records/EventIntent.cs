@@ -5,14 +5,14 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>
 /// Describes the event that a command should publish. The request handler builds it from the bucket's notification rules. The store adds one outbox
-/// row per matching target and uses the order of the change as the sequencer.
+/// row per matching target and uses the change's order (its unique, increasing timestamp) as the S3 event sequencer.
 /// </summary>
 /// <param name="Id">Unique id of the event, the key for deduplication.</param>
 /// <param name="Type">Event type, e.g. <c>object.created</c>.</param>
 /// <param name="RequestId">Request that caused it.</param>
 /// <param name="Principal">Canonical id of the caller.</param>
 /// <param name="SourceAddress">Address the request came from.</param>
-/// <param name="Time">Command time.</param>
+/// <param name="Time">The command's timestamp.</param>
 /// <param name="Targets">The targets that receive the event regardless of the rules.</param>
 public sealed record EventIntent(
     string Id,
@@ -24,8 +24,8 @@ public sealed record EventIntent(
     ImmutableArray<string> Targets)
 {
     /// <summary>
-    /// The S3 event name, such as <c>s3:ObjectCreated:Put</c>, or empty if S3 has no equivalent. For a deletion, the command appends the last segment
-    /// based on the result.
+    /// The S3 event name, such as <c>s3:ObjectCreated:Put</c>, or empty if S3 has no equivalent. For a deletion, the command appends <c>:Delete</c>
+    /// or <c>:DeleteMarkerCreated</c>, depending on the result.
     /// </summary>
     public string Name { get; init; } = "";
 
@@ -44,7 +44,10 @@ public sealed record EventIntent(
 public sealed record EventRule(string Target, ImmutableArray<string> Names, string Prefix = "", string Suffix = "")
 {
     /// <summary>Returns whether the rule matches an event name and object key.</summary>
-    /// <remarks>A filter matches literally or URL-decoded: AWS requires encoded filters, while other servers take values such as <c>c++/</c> as they are.</remarks>
+    /// <remarks>
+    /// The prefix and suffix are each tried both as written and URL-decoded. AWS requires encoded filters, while other S3 implementations take values
+    /// such as <c>c++/</c> as they are.
+    /// </remarks>
     public bool Matches(string name, string key)
         => (key.StartsWith(Prefix, StringComparison.Ordinal) || key.StartsWith(WebUtility.UrlDecode(Prefix), StringComparison.Ordinal))
             && (key.EndsWith(Suffix, StringComparison.Ordinal) || key.EndsWith(WebUtility.UrlDecode(Suffix), StringComparison.Ordinal))

@@ -1,12 +1,12 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>The kind of data that a garbage row refers to. The numeric values are persisted.</summary>
+/// <summary>The kind of data that an entry in the garbage collection queue refers to. The numeric values are persisted.</summary>
 public enum GarbageKind
 {
-    /// <summary>One segment's bytes.</summary>
+    /// <summary>One segment, a contiguous piece of object data.</summary>
     Segment = 1,
 
-    /// <summary>All parts and the manifest of an upload that was aborted or whose object was deleted.</summary>
+    /// <summary>All parts and the manifest (part list) of an upload that was aborted or whose object was deleted.</summary>
     Upload = 2,
 
     /// <summary>The parts of a completed upload that the CompleteMultipartUpload request did not list.</summary>
@@ -25,11 +25,11 @@ public enum GarbageKind
 public sealed record GarbageEntry(long Sequence, int Ordinal, GarbageKind Kind, Segment? Segment = null, string? UploadId = null,
     long BucketId = 0);
 
-/// <summary>Maps a blob to the single object version or part that owns it. Inline bodies have no owner row.</summary>
+/// <summary>Maps a blob to the single object version or part that owns it. Data stored in the metadata itself has no such mapping.</summary>
 /// <param name="BlobId">The blob.</param>
 /// <param name="BucketId">Bucket of the object; 0 for a part.</param>
 /// <param name="Key">Key of the object; null for a part.</param>
-/// <param name="Order">Order of the object version; 0 for a part.</param>
+/// <param name="Order">The version's <see cref="ObjectRecord.Order"/>; 0 for a part.</param>
 /// <param name="UploadId">Upload of the part; null for an object.</param>
 /// <param name="PartNumber">Number of the part; 0 for an object.</param>
 public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long Order, string? UploadId, int PartNumber)
@@ -40,6 +40,6 @@ public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long 
 
 /// <summary>A record of one node startup.</summary>
 /// <param name="Node">The node number; 0 for an embedded store.</param>
-/// <param name="Boot">The boot number, which only increases.</param>
-/// <param name="Swept">Whether this boot's orphaned blobs have been swept.</param>
+/// <param name="Boot">The number of this startup. Later startups have higher numbers.</param>
+/// <param name="Swept">Whether the unreferenced blobs left by this run of the node have been cleaned up.</param>
 public readonly record struct BootRecord(uint Node, uint Boot, bool Swept);

@@ -31,7 +31,7 @@ public sealed record ObjectLock(RetentionMode Mode = RetentionMode.None, DateTim
     public static readonly ObjectLock None = new();
 
     /// <summary>Returns whether the version is protected from deletion. An unknown mode from a newer release is treated as compliance mode.</summary>
-    /// <param name="now">Command time.</param>
+    /// <param name="now">The command's timestamp.</param>
     /// <param name="bypassesGovernance">Whether the caller requested, and is authorized, to bypass governance retention.</param>
     public bool ForbidsRemoval(DateTimeOffset now, bool bypassesGovernance)
         => LegalHold == LegalHold.On || (IsRetained(now) && !(Mode == RetentionMode.Governance && bypassesGovernance));
@@ -39,7 +39,7 @@ public sealed record ObjectLock(RetentionMode Mode = RetentionMode.None, DateTim
     /// <summary>Returns whether a retention change is allowed. Active retention can only be extended, unless governance is bypassed.</summary>
     /// <param name="mode">The requested mode.</param>
     /// <param name="retainUntil">The requested end date.</param>
-    /// <param name="now">Command time.</param>
+    /// <param name="now">The command's timestamp.</param>
     /// <param name="bypassesGovernance">Whether the caller requested, and is authorized, to bypass governance retention.</param>
     public bool AllowsRetention(RetentionMode mode, DateTimeOffset retainUntil, DateTimeOffset now, bool bypassesGovernance)
         => !IsRetained(now)

@@ -30,7 +30,7 @@ public sealed record ObjectRecord
 {
     public required string Key { get; init; }
 
-    /// <summary>A store-assigned value that orders all versions; higher is newer. It is the command time in ticks, adjusted to be unique.</summary>
+    /// <summary>A store-assigned value that orders all versions; higher is newer. It is the time of the write in ticks, adjusted to be unique.</summary>
     public long Order { get; init; }
 
     /// <summary>The opaque version id, or the string <c>"null"</c> if <see cref="IsNull"/> is true.</summary>
@@ -62,7 +62,10 @@ public sealed record ObjectRecord
 
     public ChecksumRecord? Checksum { get; init; }
 
-    /// <summary>The object's data segments in order. Empty for a multipart object, whose data is in the parts of <see cref="UploadId"/>.</summary>
+    /// <summary>
+    /// The object's segments (contiguous pieces of data), in order. Empty for a multipart object, whose data is in the parts of
+    /// <see cref="UploadId"/>.
+    /// </summary>
     public ImmutableArray<Segment> Segments { get; init; } = [];
 
     /// <summary>The completed upload that holds a multipart object's data; otherwise null.</summary>
@@ -80,7 +83,7 @@ public sealed record ObjectRecord
     /// <summary>The encryption parameters, or null if the object is unencrypted.</summary>
     public EncryptionRecord? Encryption { get; init; }
 
-    /// <summary>The object's only segment if its data is stored inline; otherwise null.</summary>
+    /// <summary>The object's only segment if its data is stored inline, in the metadata itself; otherwise null.</summary>
     internal Segment? InlineSegment => Segments is [{ Kind: SegmentKind.Inline } only] ? only : null;
 
     /// <summary>The version id of objects written while versioning is off or suspended.</summary>

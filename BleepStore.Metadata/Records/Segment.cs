@@ -19,6 +19,9 @@ public enum SegmentKind
 /// <param name="StoredLength">Bytes occupied at the backend.</param>
 public sealed record Segment(SegmentKind Kind, UInt128 BlobId, string Backend, string Locator, long Length, long StoredLength)
 {
-    /// <summary>The key derivation salt, the key commitment and, after a bucket restore, the original blob ID. Empty if the segment is unencrypted.</summary>
+    /// <summary>
+    /// The key derivation salt, the key commitment (which detects a wrong encryption key) and, after a bucket restore, the original blob ID. Empty if
+    /// the segment is unencrypted.
+    /// </summary>
     public ReadOnlyMemory<byte> KeySalt { get; init; }
 }

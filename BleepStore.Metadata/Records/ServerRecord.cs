@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>The latest heartbeat of a server that uses a shared store.</summary>
+/// <summary>The latest heartbeat of one of the servers that share a metadata database.</summary>
 public sealed record ServerRecord
 {
-    /// <summary>The boot number, which uniquely identifies the server process.</summary>
+    /// <summary>A number assigned at startup that uniquely identifies the server process.</summary>
     public required uint Boot { get; init; }
 
     /// <summary>The host name, for display.</summary>
@@ -13,16 +13,19 @@ public sealed record ServerRecord
 
     public DateTimeOffset StartedAt { get; init; }
 
-    /// <summary>The heartbeat counter. Other servers declare this one dead if it stops advancing.</summary>
+    /// <summary>The heartbeat counter. Other servers declare this one dead if the counter stops advancing.</summary>
     public long Beat { get; init; }
 
-    /// <summary>Whether this server is the maintenance leader.</summary>
+    /// <summary>Whether this server runs background maintenance for the whole store.</summary>
     public bool IsLeader { get; init; }
 
-    /// <summary>The sequence up to which the server needs no garbage except what it has explicitly pinned.</summary>
+    /// <summary>
+    /// The server no longer needs data deleted at or before this command sequence number, except for <see cref="HeldBlobs"/> and
+    /// <see cref="HeldUploads"/>.
+    /// </summary>
     public long OldestSequence { get; init; }
 
-    /// <summary>The blobs pinned by the server's readers.</summary>
+    /// <summary>The blobs that the server's readers have pinned against garbage collection.</summary>
     public ImmutableArray<UInt128> HeldBlobs { get; init; } = [];
 
     /// <summary>The uploads pinned by the server's readers.</summary>

@@ -2,5 +2,5 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>A store-managed key that wraps object data keys.</summary>
 /// <param name="Id">The key number, starting at 1.</param>
-/// <param name="WrappedKey">The key, wrapped by the root key; opaque to the metadata.</param>
+/// <param name="WrappedKey">The key, wrapped by the root key (the store's master encryption key). Opaque to the metadata layer.</param>
 public sealed record StoreKeyRecord(int Id, ReadOnlyMemory<byte> WrappedKey);

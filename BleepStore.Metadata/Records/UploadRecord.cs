@@ -71,12 +71,12 @@ public sealed record PartRecord
     public EncryptionRecord? Encryption { get; init; }
 }
 
-/// <summary>An entry in a completed upload's manifest.</summary>
+/// <summary>An entry in a completed upload's manifest, the list of parts that make up the object.</summary>
 /// <param name="PartNumber">The part number, from 1 to 10,000.</param>
 /// <param name="Size">The plaintext size in bytes.</param>
 public readonly record struct ManifestPart(int PartNumber, long Size);
 
-/// <summary>Up to 1,000 consecutive listed parts of a completed upload, so that a range or part read touches one row.</summary>
+/// <summary>Up to 1,000 consecutive entries of a manifest. Manifests are chunked so that locating a byte offset or a part reads only one row.</summary>
 /// <param name="UploadId">The completed upload.</param>
 /// <param name="Chunk">0-based number of the chunk.</param>
 /// <param name="Offset">Offset in the object of the chunk's first byte.</param>
@@ -93,7 +93,7 @@ public sealed record ManifestChunk(string UploadId, int Chunk, long Offset, Immu
 /// <summary>The result of a completed upload, retained for a day so that CompleteMultipartUpload is idempotent.</summary>
 /// <param name="UploadId">The completed upload.</param>
 /// <param name="PartListDigest">SHA-256 of the part list that was completed.</param>
-/// <param name="CompletedAt">Command time.</param>
+/// <param name="CompletedAt">When the upload was completed.</param>
 /// <param name="Outcome">The original result.</param>
 /// <param name="ETag">The ETag of the resulting object.</param>
 /// <param name="Checksum">The checksum of the resulting object, if any.</param>

@@ -4,8 +4,8 @@ using System.Globalization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>
-/// Generates unique version ids that sort newest first. They are opaque to clients but encode the version's order, so a listing can resume from a
-/// deleted version.
+/// Generates unique version ids that sort newest first. They are opaque to clients but encode the version's order (its unique write timestamp), so a
+/// listing can resume from a deleted version.
 /// </summary>
 public static class VersionIds
 {
@@ -16,7 +16,7 @@ public static class VersionIds
     private static readonly long Earliest = DateTime.UnixEpoch.Ticks;
     private static readonly long Latest = new DateTime(2200, 1, 1, 0, 0, 0, DateTimeKind.Utc).Ticks;
 
-    /// <summary>Builds a hex version id from the bitwise complement of the order and the command's salt.</summary>
+    /// <summary>Builds a hex version id from two values: the bitwise complement of the order, followed by a random salt.</summary>
     public static string Of(long order, long salt) => Convert.ToHexStringLower(Bytes(order, salt));
 
     /// <summary>Extracts the order from a version id. Returns null if the id has a different format.</summary>

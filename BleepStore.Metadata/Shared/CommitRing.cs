@@ -1,8 +1,8 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Schedules commits round-robin when the database notifies servers of each commit. Each server commits one batch and reserves the next commit for its
-/// successor, which avoids conflicts. Servers that have not written recently are skipped.
+/// Schedules commits round-robin. Used with databases that notify servers of each commit. Each server commits one batch and reserves the next commit
+/// for its successor, which avoids conflicts. Servers that have not written recently are skipped.
 /// </summary>
 internal sealed class CommitRing(TimeProvider time) : ICommitTurns
 {

@@ -1,7 +1,8 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Gives each contending server a time slice for its commits, because switching writers costs extra reads. A single writer makes no reservations.
+/// Gives each contending server a time slice for its commits, because switching writers costs extra reads. A server keeps its slice by reserving the
+/// next commit for itself. Without contention, it makes no reservations.
 /// </summary>
 internal sealed class CommitTurns(TimeProvider time) : ICommitTurns
 {
@@ -17,7 +18,7 @@ internal sealed class CommitTurns(TimeProvider time) : ICommitTurns
     private long _began;
     private bool _hasToYield;
 
-    // The latency of the last head read.
+    // The latency of the last read of the head, the row that every commit updates.
     private TimeSpan _readTime = TimeSpan.FromMilliseconds(1);
 
     /// <inheritdoc/>

@@ -15,7 +15,7 @@ internal sealed class CopiedRows : IRowReader
         _rows = new RowQueries(_database);
     }
 
-    /// <summary>The head that is consistent with the copied rows.</summary>
+    /// <summary>The head (the row of store-wide state) that is consistent with the copied rows.</summary>
     public HeadRow? Head { get; set; }
 
     public void Put(IReadOnlyList<StoredRow> rows)

@@ -1,9 +1,15 @@
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Decides which server commits next. This affects only performance; the compare-and-swap on the head ensures correctness.</summary>
+/// <summary>
+/// Decides which server commits next. This affects only performance. Correctness comes from the head, a row that every commit updates with
+/// compare-and-swap.
+/// </summary>
 internal interface ICommitTurns
 {
-    /// <summary>How long a reservation lasts without a commit. An idle server does not release its reservation.</summary>
+    /// <summary>
+    /// How long to wait for a server that has reserved the next commit. The timeout is needed because an idle server does not release its
+    /// reservation.
+    /// </summary>
     TimeSpan Silence { get; }
 
     /// <summary>How many commits by other servers to wait for before ignoring reservations. Those servers may not know that this one is waiting.</summary>

@@ -4,7 +4,7 @@ namespace BleepStore.Metadata.Shared;
 /// Coalesces concurrent point reads into batched requests. Reads queue only while other requests are in flight, so batching adds no latency when the
 /// store is idle.
 /// </summary>
-/// <param name="withCompanions">Whether to fetch companion rows too.</param>
+/// <param name="withCompanions">Whether to also fetch each row's related row, such as the one that holds a small object's data.</param>
 internal sealed class ReadBatcher(IRowReader rows, bool withCompanions, RowStoreRetryPolicy retries)
 {
     // Two concurrent requests keep both the database and this server busy.

@@ -3,8 +3,9 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Builds a consistent snapshot of a database that lacks long-lived snapshots. While the copier is registered in the head, every commit logs the keys
-/// it changes. The copier rereads those keys until few remain, then briefly pauses writers to finish.
+/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the head (the row of store-wide state), which
+/// makes every commit log the row keys it changes. After copying all rows, the copier rereads the logged keys until few remain, then briefly pauses
+/// writers to finish.
 /// </summary>
 #pragma warning disable CA1001 // The caller owns and disposes the copy.
 internal sealed class RowCopier(IRowStore store, RowStoreRetryPolicy retries, TimeProvider time, long id)
@@ -45,7 +46,7 @@ internal sealed class RowCopier(IRowStore store, RowStoreRetryPolicy retries, Ti
 
             for (var isConsistent = false; !isConsistent;)
             {
-                // Reserving the head makes the other writers pause briefly.
+                // Reserving the next commit makes the other writers pause briefly.
                 var (head, version) = await ChangeHeadAsync(RequireRegistration(head => head with { ReservedFor = id }), [], cancellationToken);
                 await CatchUpAsync(cancellationToken);
                 isConsistent = (await retries.ReadAsync(store.ReadHeadAsync, cancellationToken))?.Version == version;

@@ -13,7 +13,9 @@ internal enum RowKind : byte
     Object = 0x20,
     Version = 0x21,
 
-    /// <summary>Maps a version id that does not encode its order to that order.</summary>
+    /// <summary>
+    /// Maps a version id to the version's order (its unique write timestamp). Needed only for ids that do not encode the order, such as "null".
+    /// </summary>
     VersionOrder = 0x22,
     Upload = 0x23,
 
@@ -111,7 +113,7 @@ internal static class RowKeys
 
     public static RowKey LifecyclePlace() => First(RowKind.LifecyclePlace);
 
-    /// <summary>Later boots of a node come first.</summary>
+    /// <summary>Builds the key of a node's startup record. Later startups sort first.</summary>
     public static RowKey Boot(uint node, uint boot) => Begin(RowKind.Boot).Number(node).Number(~(long)boot).Build();
 
     public static RowKey Server(uint boot) => Begin(RowKind.Server).Number(boot).Build();

@@ -60,7 +60,7 @@ internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
 
         private bool HasTime => retries._time.GetElapsedTime(_started) < retries._timeout;
 
-        // The circuit stays open while requests keep failing, and closes after one timeout without a failure.
+        // The circuit stays open while requests keep failing, and closes once no request has failed for a full timeout period.
         private bool IsCircuitOpen => Volatile.Read(ref retries._circuitOpenedAt) is not 0 and var since && retries._time.GetElapsedTime(since) < retries._timeout;
 
         public bool ShouldRetry(RowStoreException e)

@@ -6,7 +6,7 @@ internal sealed record SharedStoreOptions
     /// <summary>The id to assign to a new store, or null for a random id.</summary>
     public string? NewStoreId { get; init; }
 
-    /// <summary>True to reject commands and to fail, rather than create a store, if the database is empty.</summary>
+    /// <summary>True to reject all commands. Opening an empty database then fails instead of creating a store.</summary>
     public bool IsReadOnly { get; init; }
 
     /// <summary>How long to retry a database request before failing.</summary>

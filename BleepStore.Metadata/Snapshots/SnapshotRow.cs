@@ -23,7 +23,7 @@ public enum SnapshotRowKind
     ManifestChunk = 10,
     CompletedUpload = 11,
 
-    /// <summary>The final row, which holds the highest order and bucket id.</summary>
+    /// <summary>The final row, which holds the highest version order (unique write timestamp) and the highest bucket id.</summary>
     Numbers = 12,
 }
 
@@ -37,7 +37,7 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
     /// <summary>For a part, the key of its object or upload; otherwise empty.</summary>
     public string Key { get; init; } = "";
 
-    /// <summary>The bytes of the record's inline segment, if any.</summary>
+    /// <summary>The data of the object or part if it is stored in the metadata; otherwise empty.</summary>
     public ReadOnlyMemory<byte> InlineBody { get; init; }
 
     /// <summary>The data segments that the record references.</summary>

@@ -9,8 +9,8 @@ namespace BleepStore.Metadata.Snapshots;
 /// <see cref="Commands.RestoreRows"/> loads the rows into an empty store of any engine.
 /// </summary>
 /// <remarks>
-/// Omits state that a restored store rebuilds or does not need: counters, blob owners, backend counts, garbage, boots, pending events, the lifecycle
-/// checkpoint, and idempotency records other than those of completed uploads.
+/// Omits state that a restored store rebuilds or does not need: counters, the blob-to-object index, blob counts per backend, the garbage collection
+/// queue, startup records, pending events, the lifecycle checkpoint, and idempotency records other than those of completed uploads.
 /// </remarks>
 public static class SnapshotRows
 {
@@ -199,7 +199,8 @@ public static class SnapshotRows
         }
     }
 
-    // A missing body is corruption. It is reported when the object is read, in both the original and the restored store.
+    // Reads object data that is stored in the metadata. Missing data is corruption but does not fail the snapshot. It is reported when the object is
+    // read, in both the original and the restored store.
     private static async ValueTask<ReadOnlyMemory<byte>> ReadInlineAsync(
         IMetadataStore snapshot, System.Collections.Immutable.ImmutableArray<Segment> segments, CancellationToken cancellationToken)
         => segments.FirstOrDefault(segment => segment.Kind == SegmentKind.Inline) is { } inline

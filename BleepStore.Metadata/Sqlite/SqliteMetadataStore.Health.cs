@@ -8,7 +8,7 @@ namespace BleepStore.Metadata.Sqlite;
 /// </summary>
 public sealed partial class SqliteMetadataStore
 {
-    // A scan reads the whole file, and the WAL cannot be reset while it runs.
+    // Larger databases are not scanned, because a scan reads the whole file and prevents the WAL from being reset until it ends.
     private const long MaxScanBytes = 256L << 20;
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ScanWait = TimeSpan.FromMilliseconds(250);
@@ -31,7 +31,7 @@ public sealed partial class SqliteMetadataStore
 
         await ReadAsync(0L, static (queries, id) => queries.Count(id), cancellationToken);
 
-        // A scan that takes longer continues in the background, and a later check reports its result.
+        // A scan that takes longer than ScanWait continues in the background, and a later check reports its result.
         await StartScanIfDueAsync().WaitAsync(ScanWait, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if ((_readers.Corruption ?? _committer?.Corruption ?? _scanCorruption) is { } corruption)
         {

@@ -25,7 +25,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     private readonly SqliteReaders<SqliteQueries> _readers;
     private int _disposed;
 
-    /// <summary>Locks the directory, opens or creates the database and starts the committer.</summary>
+    /// <summary>Locks the directory, opens or creates the database and starts the committer (the writer thread).</summary>
     /// <param name="crashPoint">Called at <c>commit.before</c> and <c>commit.after</c> of every transaction; for crash tests.</param>
     /// <param name="fatal">Called once with an error message when durability is lost. By default, terminates the process immediately.</param>
     /// <exception cref="MetadataFormatException">The file is not a BleepStore database or is from a newer release.</exception>
@@ -41,7 +41,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
             _readers = new SqliteReaders<SqliteQueries>(_path, static database => new SqliteQueries(database), options.IsReadOnly);
             if (options.IsReadOnly)
             {
-                // Read-only mode needs no command queue or space reserve.
+                // Read-only mode needs no command queue or space reserve (the ballast file that is deleted when the disk fills up).
                 _reserve = new SpaceReserve(Path.GetFullPath(options.Path), sizeBytes: 0, options.MeasureFreeBytes);
                 _queue = new CommandQueue(limit: 0, bytesLimit: 0);
                 _queue.Close(MetadataUnavailableException.ReadOnly());

@@ -118,7 +118,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
         }
     }
 
-    /// <summary>Finds an object and its inline body in one consistent read.</summary>
+    /// <summary>Finds an object and its inline body (data stored in this database) in one consistent read.</summary>
     public ObjectWithBody? FindObjectWithBody(long bucketId, string key)
     {
         _object.Bind(bucketId).BindKey(key);
@@ -161,7 +161,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     private ObjectRecord? FindAnyVersion(long bucketId, string key, string versionId)
         => FindObject(bucketId, key) is { } current && current.VersionId == versionId ? current : Versions.Find(bucketId, key, versionId);
 
-    /// <summary>A version or delete marker by its order, current or not.</summary>
+    /// <summary>A version or delete marker by its <see cref="ObjectRecord.Order"/>, current or not.</summary>
     public ObjectRecord? FindVersion(long bucketId, string key, long order)
         => ReadConsistently(() => FindObject(bucketId, key) is { } current && current.Order == order ? current : Versions.Find(bucketId, key, order));
 

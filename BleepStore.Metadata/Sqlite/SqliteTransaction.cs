@@ -6,8 +6,8 @@ using SQLitePCL;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// The write transaction for a batch of commands. Counters and the meta row are buffered and written once per batch. Only the committer thread uses
-/// it: begin, apply commands, flush, then commit or roll back.
+/// The write transaction for a batch of commands. Bucket counters and the meta row (store-wide counters) are buffered and written once per batch.
+/// Only the <see cref="SqliteCommitter"/> thread uses it: begin, apply commands, flush, then commit or roll back.
 /// </summary>
 internal sealed partial class SqliteTransaction : IMetadataTransaction
 {

@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Sqlite;
 /// <remarks>
 /// A database copied without its WAL looks valid but is stale or empty. To detect this, a "WAL needed" flag is set before each checkpoint and cleared
 /// by the next commit, which stays in the WAL. The flag therefore appears set only if the main file is read without its WAL. A full checkpoint by any
-/// program clears it.
+/// program copies that commit to the main file, which clears the flag there too.
 /// </remarks>
 /// <param name="database">The writer connection.</param>
 /// <param name="isMarked">Whether the flag is set in the main file. The commit that cleared it may have been lost.</param>

@@ -10,7 +10,10 @@ internal sealed class SqliteWriter : IDisposable
 {
     private const int PageSize = 4096;
 
-    /// <summary>At this multiple of the soft limit, a checkpoint waits for readers so that the WAL can be reset.</summary>
+    /// <summary>
+    /// When the WAL reaches this multiple of <see cref="SqliteMetadataOptions.JournalSoftLimitBytes"/>, a checkpoint waits for readers so that the
+    /// WAL can be reset.
+    /// </summary>
     private const int HardLimitFactor = 4;
 
     /// <summary>The number of pages released per incremental vacuum.</summary>
