@@ -11,11 +11,14 @@ internal sealed partial class DeferredResponses(CorruptionReporter corruption, I
     /// <param name="requestId">The request ID, for logging.</param>
     /// <param name="bucket">The bucket of the object being read.</param>
     /// <param name="key">The key of the object being read.</param>
-    /// <param name="reads">The content to protect from garbage collection. Reading any other content requires a separate reader registration.</param>
+    /// <param name="reads">
+    /// The object data that garbage collection must keep while the work runs. To read any other data, the work must register with
+    /// <c>ReaderRegistry</c> itself.
+    /// </param>
     /// <param name="work">The long-running operation.</param>
     public S3Response Start(string requestId, string bucket, string key, HeldContent reads, Func<Task<S3Response>> work)
     {
-        // Local file I/O completes synchronously, so running inline could block this thread for the whole operation.
+        // Local file I/O completes synchronously, so without Task.Run the work could block this thread until it finishes.
         return S3Response.FromDeferred(Task.Run(() => RunAsync(requestId, bucket, key, work)), reads);
     }
 

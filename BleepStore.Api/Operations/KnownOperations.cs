@@ -7,11 +7,11 @@ namespace BleepStore.Api.Operations;
 /// <param name="Name">The AWS name.</param>
 /// <param name="Method">HTTP method.</param>
 /// <param name="Resource">The resource type addressed by the path.</param>
-/// <param name="Query">Query parameters that select it.</param>
+/// <param name="Query">Query parameters that select the operation.</param>
 internal sealed record KnownOperation(string Name, string Method, S3Resource Resource, params ImmutableArray<string> Query);
 
 /// <summary>
-/// Unimplemented operations on general purpose buckets. They return 501 and appear in the support table. See
+/// Unimplemented operations on general purpose buckets. They return 501 and appear in the support table in docs/operations.md. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
 /// </summary>
 internal static class KnownOperations
@@ -58,7 +58,10 @@ internal static class KnownOperations
         new("UpdateObjectEncryption", "PUT", Object, "encryption"),
     ];
 
-    /// <summary>Checks whether a known operation uses this method without a subresource, making the request unimplemented rather than invalid.</summary>
+    /// <summary>
+    /// Checks whether a known operation uses this method without a subresource. If so, such a request is reported as unimplemented rather
+    /// than invalid.
+    /// </summary>
     public static bool IsWithoutSubresource(string method, S3Resource resource)
         => All.Any(operation => operation.Query.IsEmpty && operation.Method == method && operation.Resource == resource);
 }

@@ -11,7 +11,7 @@ internal static class ContinuationToken
 
     public static string Encode(string after) => "1" + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(after));
 
-    /// <summary>The name to continue after.</summary>
+    /// <summary>Returns the key, prefix or bucket name after which the listing resumes.</summary>
     /// <exception cref="S3Exception">InvalidArgument: the token is malformed.</exception>
     public static string Decode(string token)
     {

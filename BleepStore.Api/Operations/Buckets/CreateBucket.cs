@@ -101,7 +101,8 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
     {
         if (await metadata.FindBucketAsync(bucket.Name, cancellationToken) is { } existing && existing.OwnerId == bucket.OwnerId)
         {
-            // Success would wrongly imply that the requested Object Lock setting or tags were applied.
+            // Re-creating a bucket does not enable Object Lock or change tags. If the request needs either change, a success response would
+            // be misleading.
             var tagging = BucketTagging.Document.Name;
             if ((bucket.ObjectLockEnabled && !existing.ObjectLockEnabled)
                 || (bucket.Configurations.GetValueOrDefault(tagging) is { } tags && tags != existing.Configurations.GetValueOrDefault(tagging)))
@@ -121,7 +122,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
                 AclRestrictions.Check(request, existing, bucket.Acl);
             }
 
-            // Ignore a concurrent deletion: the bucket existed when the create command ran.
+            // The outcome is ignored. Even if another request has just deleted the bucket, it existed when the create command ran.
             await metadata.ExecuteAsync(
                 new Commands.SetBucketAcl { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = existing.BucketId, Acl = bucket.Acl }, cancellationToken);
         }
@@ -144,7 +145,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
             : throw new S3Exception(S3Errors.Argument(OwnershipHeader, $"Invalid {OwnershipHeader} header: {name}")),
     };
 
-    // Location and Bucket apply to directory buckets, which are not supported.
+    // The Location and Bucket elements apply to directory buckets, which are not supported.
     private static XmlNode? ReadConfiguration(ReadOnlyMemory<byte> document)
     {
         if (document.IsEmpty)

@@ -89,7 +89,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
             else if (entry.VersionId is { } versionId && !ObjectVersions.IsWellFormed(versionId)
                 && await metadata.FindVersionAsync(request.Bucket.BucketId, entry.Key, versionId, cancellationToken) is null)
             {
-                // DeleteObject differs: it returns InvalidArgument for a malformed version ID.
+                // A malformed version ID is NoSuchVersion here, whereas the single-object DeleteObject returns InvalidArgument.
                 entry.Error = S3Errors.NoSuchVersion;
             }
             else
@@ -146,7 +146,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
 
         public DateTimeOffset? IfLastModified { get; init; }
 
-        /// <summary>Account that must own the object; null for any.</summary>
+        /// <summary>If set, the object is deleted only if this account owns it.</summary>
         public string? RequiredOwnerId { get; set; }
 
         /// <summary>The error for this entry, or null if it has not failed.</summary>

@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Operations.Buckets;
 
 /// <summary>
-/// Limits how many listing pages are built concurrently. Building a page is CPU-bound and holds up to 1,000 records. More concurrency would not
-/// improve throughput and would promote those records to Gen2.
+/// Limits how many listing pages are built concurrently. Building a page is CPU-bound and holds up to 1,000 records. More concurrency would
+/// not improve throughput and would keep those records alive long enough to be promoted to Gen2.
 /// </summary>
 internal sealed class ListingLimiter : IDisposable
 {

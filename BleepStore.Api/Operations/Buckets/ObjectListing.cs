@@ -67,7 +67,8 @@ internal sealed class ObjectListing
                 : throw new S3Exception(S3Errors.Argument(parameter, text, $"Provided {parameter} not an integer or within integer range"));
     }
 
-    // Matches S3's message for each listing type, which reports the parsed value instead of the raw text.
+    // The error for a negative page size. As in S3, version listings have their own message, and other listings report the parsed number
+    // instead of the raw text.
     private static S3Error Negative(S3Query query, string parameter, int limit)
     {
         if (query.Contains("versions"))

@@ -47,7 +47,7 @@ internal sealed class PutBucketLogging(BucketConfigurations configurations, IMet
             : null;
     }
 
-    // Store account IDs because email addresses can be reassigned.
+    // Replaces grantee email addresses with account IDs, because an address can be reassigned to another account.
     private async ValueTask<LoggingConfiguration> ResolveAsync(LoggingConfiguration logging, CancellationToken cancellationToken)
     {
         var grants = ImmutableArray.CreateBuilder<LogGrant>(logging.TargetGrants.Length);

@@ -4,7 +4,10 @@ using BleepStore.Api.Requests;
 
 namespace BleepStore.Api.Operations.Documentation;
 
-/// <summary>Generates the support table from the operation definitions so that it always matches the implementation.</summary>
+/// <summary>
+/// Generates the table of supported operations (docs/operations.md) from the operation definitions so that it always matches the
+/// implementation.
+/// </summary>
 internal static class SupportTable
 {
     /// <summary>Renders a Markdown table of implemented operations, followed by those that return 501.</summary>

@@ -102,7 +102,10 @@ internal sealed class CopyObject(
             => (await CopyAsync(request, source, draft, algorithm, condition, new CopyKeys(decryption?.Key, encryption?.Key), cancellationToken)).WithNewEncryption(encryption));
     }
 
-    /// <summary>Checks whether the source is the current version. Copying an older version to the same key restores it.</summary>
+    /// <summary>
+    /// Checks whether the source is the current version. Copying an older version to its own key is allowed, because that is how a client
+    /// restores the version.
+    /// </summary>
     private async ValueTask<bool> IsCurrentAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
         => request.Bucket.Versioning == VersioningState.Unversioned
             || await metadata.FindObjectAsync(request.Bucket.BucketId, request.Key, cancellationToken) is { } current && current.Order == source.Order;

@@ -5,8 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Validates text used in response headers to prevent header injection. Line breaks can bypass the HTTP parser when they are percent-encoded in a
-/// presigned URL.
+/// Prevents header injection by validating request text that will appear in response headers. Line breaks can bypass the HTTP parser when
+/// they are percent-encoded in a presigned URL.
 /// </summary>
 internal static class HeaderText
 {

@@ -115,7 +115,7 @@ internal static class ObjectHeaders
             response.WithExpiration(request.Bucket, record, record.LastModified);
         }
 
-        // The object checksum cannot validate a partial response.
+        // Omit the checksum from a partial response, because it covers the whole object.
         return wholeObject && WantsChecksum(request)
             ? response.WithChecksum(record.Checksum, record.PartCount)
             : response;

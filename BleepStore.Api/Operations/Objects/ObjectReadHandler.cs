@@ -39,7 +39,10 @@ internal sealed class ObjectReadHandler(
         .. EncryptionHeaders.CustomerKeyHeaders,
     ];
 
-    /// <summary>Rejects response header overrides that are unknown or sent anonymously. As in AWS, this check precedes authorization.</summary>
+    /// <summary>
+    /// Rejects a response header override (a <c>response-*</c> parameter) if its name is unknown or the request is anonymous. As in AWS,
+    /// this check precedes authorization.
+    /// </summary>
     public static S3Error? ValidateOverrides(VerifiedRequest request)
     {
         foreach (var parameter in request.Incoming.Query.Parameters)

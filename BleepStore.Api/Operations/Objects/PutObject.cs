@@ -59,7 +59,7 @@ internal sealed class PutObject(
         using var body = request.OpenBody(requirements with { RequiresChecksum = LockHeaders.ArePresent(request) });
         if (condition != Commands.WriteCondition.None)
         {
-            // The condition may refer to a write that was acknowledged but is still queued.
+            // The write queue can acknowledge a write before committing it. Wait, because the condition may depend on such a write.
             await writes.WaitForPendingAsync(cancellationToken);
         }
 

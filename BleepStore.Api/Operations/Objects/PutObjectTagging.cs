@@ -24,7 +24,8 @@ internal sealed class PutObjectTagging(IMetadataStore metadata, TimeProvider tim
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        // A caller with only list permission is authorized if the key is missing. Stop here so that it cannot modify a concurrently created object.
+        // If the object is missing, list permission is enough to pass authorization. Stop here, or such a caller could change the tags of
+        // an object that was created after authorization.
         if (request.Object is not { } record)
         {
             return ObjectVersions.Missing(request, rejectDeleteMarker: true);

@@ -10,7 +10,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Detects SDK retries of conditional writes. If the first response was lost, the retry must not fail with 412 because of the client's own write.
+/// Detects SDK retries of conditional writes. If a write commits but its response is lost, the SDK resends it. The precondition then no
+/// longer holds, but the retry must not fail with 412.
 /// </summary>
 internal sealed class RetryIdentities
 {
@@ -23,7 +24,10 @@ internal sealed class RetryIdentities
         _condition = condition;
     }
 
-    /// <summary>The identity of a conditional write with an invocation id; null for all other requests.</summary>
+    /// <summary>
+    /// Identifies a conditional write by its <c>amz-sdk-invocation-id</c> header, which stays the same across retries. Returns null if the
+    /// request is unconditional, is anonymous or lacks the header.
+    /// </summary>
     public static RetryIdentities? FromRequest(S3Request request, WriteCondition condition)
         => condition != WriteCondition.None && request.Header("amz-sdk-invocation-id") is { } invocation && request.Caller is Caller.Account account
             ? new RetryIdentities(

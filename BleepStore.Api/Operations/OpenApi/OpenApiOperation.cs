@@ -17,9 +17,9 @@ internal static class OpenApiOperation
     ];
 
     /// <summary>
-    /// Builds the operation's key under <c>paths</c>. S3 selects operations by query parameter and header, but OpenAPI forbids query strings in path
-    /// keys. The selectors are therefore appended as a fragment and also declared as required parameters. Fragments are never sent, so generated
-    /// clients request the correct path.
+    /// Builds the operation's key under <c>paths</c>. S3 selects operations by query parameter and header, but OpenAPI forbids query
+    /// strings in path keys. Those parameters and headers are therefore appended as a URL fragment and also declared as required
+    /// parameters. Fragments are never sent, so generated clients request the correct path.
     /// </summary>
     public static string PathKey(S3OperationDefinition definition)
     {

@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>The Swagger UI host page. It avoids inline scripts to comply with a strict content security policy.</summary>
+/// <summary>The Swagger UI host page. It has no inline scripts, because the content security policy forbids them.</summary>
 internal static class SwaggerPage
 {
     public const string Html =
@@ -24,8 +24,8 @@ internal static class SwaggerPage
         """;
 
     /// <summary>
-    /// Starts Swagger UI in read-only mode. It cannot sign requests, and it drops the fragment that selects the operation, so trying out "DELETE
-    /// /{bucket}/{key}#tagging" would delete the object.
+    /// Starts Swagger UI in read-only mode. Swagger UI cannot sign requests. It also drops the URL fragment that distinguishes operations
+    /// with the same path, so trying out "DELETE /{bucket}/{key}#tagging" would delete the object instead of its tags.
     /// </summary>
     public const string Script =
         """

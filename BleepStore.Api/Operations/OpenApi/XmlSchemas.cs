@@ -7,8 +7,8 @@ namespace BleepStore.Api.Operations.OpenApi;
 /// <param name="Name">Element name.</param>
 /// <param name="Type">JSON Schema type: string, integer, boolean, object.</param>
 /// <param name="Format">JSON Schema format; null for none.</param>
-/// <param name="IsRepeated">True when it may occur several times, without a wrapper.</param>
-/// <param name="Children">Elements inside an object.</param>
+/// <param name="IsRepeated">True if the element can repeat directly inside its parent.</param>
+/// <param name="Children">The child elements, if the type is <c>object</c>.</param>
 internal sealed record XmlElementSchema(
     string Name, string Type, string? Format, bool IsRepeated, ImmutableArray<XmlElementSchema> Children);
 

@@ -16,10 +16,15 @@ internal sealed record QueryAction(QueryService Service, string Name, QueryHandl
     /// <summary>The target entity type, or null for account-level actions.</summary>
     public IdentityKind? Kind { get; init; }
 
-    /// <summary>The parameter that identifies the target. Its name ends in <c>Arn</c> if it contains an ARN.</summary>
+    /// <summary>
+    /// The name of the request parameter that identifies the target. If the name ends in <c>Arn</c>, the value is treated as an ARN.
+    /// </summary>
     public string Parameter { get; init; } = "";
 
-    /// <summary>The new-name parameter of a rename action, or null. The caller needs permission for both names.</summary>
+    /// <summary>
+    /// For a rename action, the parameter that contains the new name; otherwise, null. The caller needs permission for both the old and the
+    /// new name.
+    /// </summary>
     public string? NewName { get; init; }
 
     /// <summary>The additional permission required if the request includes tags, or null if the action accepts no tags.</summary>

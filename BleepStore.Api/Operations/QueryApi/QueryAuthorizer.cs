@@ -22,7 +22,8 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
 
         if (action.Service == QueryService.Iam && request.Caller.Session is { Kind: SessionKind.Own or SessionKind.Federated })
         {
-            // These sessions cannot call IAM, because they could escalate their privileges by creating a user.
+            // Sessions from GetSessionToken and GetFederationToken cannot call IAM, because they could escalate their privileges by
+            // creating a user.
             return QueryErrors.InvalidClientTokenId;
         }
 

@@ -25,14 +25,14 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
 
     public IncomingRequest Incoming { get; } = incoming;
 
-    /// <summary>The canonical ID of the caller's account, in which actions operate.</summary>
+    /// <summary>The canonical ID of the caller's account. Actions operate on this account.</summary>
     public string AccountId => Caller.AccountId;
 
     /// <summary>The value of a parameter; null when it is absent or empty.</summary>
     public string? Find(string name) => form[name] is { Length: > 0 } value ? value : null;
 
     /// <summary>Reads a required parameter, which may be empty.</summary>
-    /// <exception cref="QueryException">ValidationError: it is absent.</exception>
+    /// <exception cref="QueryException">ValidationError: the parameter is absent.</exception>
     public string Get(string name) => form[name] ?? throw Missing(name);
 
     /// <summary>The name of a user, group, role or policy, or null.</summary>
@@ -60,7 +60,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     public string GetName(string parameter, int maxLength = 128) => FindName(parameter, maxLength) ?? throw Missing(parameter);
 
     /// <summary>Reads an IAM path, or returns <paramref name="fallback"/> if it is absent.</summary>
-    /// <exception cref="QueryException">ValidationError: it does not begin and end with a slash.</exception>
+    /// <exception cref="QueryException">ValidationError: the path does not begin and end with a slash.</exception>
     public string? FindPath(string parameter, string? fallback)
     {
         var path = Find(parameter);
@@ -71,7 +71,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     }
 
     /// <summary>Reads the PathPrefix filter, which defaults to "/".</summary>
-    /// <exception cref="QueryException">ValidationError: it does not begin with a slash.</exception>
+    /// <exception cref="QueryException">ValidationError: the prefix does not begin with a slash.</exception>
     public string FindPathPrefix()
     {
         var prefix = Find("PathPrefix") ?? "/";

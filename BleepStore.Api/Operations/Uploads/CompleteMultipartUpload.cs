@@ -56,7 +56,8 @@ internal sealed class CompleteMultipartUpload(
 
     private async Task<S3Response> CompleteAsync(S3Request request, PartList list, Commands.WriteCondition condition, CancellationToken cancellationToken)
     {
-        // Register as a reader so that a concurrent abort cannot remove the part rows before the command runs.
+        // Garbage collection keeps what a registered reader may still use. Register, so that the part records remain until CompleteUpload
+        // runs even if another request aborts the upload.
         using var reader = readers.Enter(metadata.PublishedSequence);
         if (await PartParameters.FindUploadAsync(metadata, request, cancellationToken) is not { } upload)
         {
@@ -122,7 +123,10 @@ internal sealed class CompleteMultipartUpload(
             : S3Errors.InvalidRequest.WithMessage(string.Create(
                 CultureInfo.InvariantCulture, $"The provided 'x-amz-mp-object-size' header value {expectedSize} does not match what was computed: {size}"));
 
-    /// <summary>Replays the original response for an identical request within 24 hours, even if the object has since changed.</summary>
+    /// <summary>
+    /// Handles a retry for an upload that is already complete. For 24 hours, an identical request receives the original response, even if
+    /// the object has since changed.
+    /// </summary>
     private async ValueTask<S3Response> ReplayAsync(S3Request request, PartList list, CancellationToken cancellationToken)
     {
         var uploadId = request.Query["uploadId"] ?? "";

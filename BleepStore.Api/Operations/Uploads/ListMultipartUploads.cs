@@ -48,7 +48,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata) : IS3Operati
             writer.Element("KeyMarker", listing.Encode(keyMarker));
             writer.Element("UploadIdMarker", uploadIdMarker);
 
-            // As in the AWS examples, the markers identify the last upload even on the final page.
+            // As in the AWS examples, NextKeyMarker and NextUploadIdMarker identify the last upload even on the final page.
             var last = page.IsTruncated || page.Uploads.IsEmpty ? null : page.Uploads[^1];
             writer.Element("NextKeyMarker", listing.Encode(page.NextKeyMarker ?? last?.Key ?? ""));
             writer.Element("NextUploadIdMarker", page.NextUploadIdMarker ?? last?.UploadId ?? "");

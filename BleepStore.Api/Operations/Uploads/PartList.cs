@@ -23,7 +23,7 @@ internal sealed class PartList
 {
     private PartList(ImmutableArray<ListedPart> parts) => Parts = parts;
 
-    /// <summary>In ascending order, without duplicates.</summary>
+    /// <summary>The listed parts in ascending part number order, without duplicates.</summary>
     public ImmutableArray<ListedPart> Parts { get; }
 
     /// <summary>Reads the document.</summary>
@@ -60,7 +60,10 @@ internal sealed class PartList
         return SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString()));
     }
 
-    /// <summary>Verifies that the listed checksums use the upload's algorithm. For a composite checksum, every part must include one.</summary>
+    /// <summary>
+    /// Verifies that the listed checksums use the upload's algorithm. If the upload's checksum type is COMPOSITE, every listed part must
+    /// include a checksum.
+    /// </summary>
     /// <exception cref="S3Exception">BadDigest or InvalidRequest.</exception>
     public void RequireChecksums(UploadRecord upload)
     {
@@ -92,7 +95,8 @@ internal sealed class PartList
     /// <exception cref="S3Exception">InvalidPart or EntityTooSmall.</exception>
     public ImmutableArray<PartRecord> Match(UploadRecord upload, IReadOnlyDictionary<int, PartRecord> uploaded)
     {
-        // UploadPart returns a checksum even if the upload has no algorithm, and clients such as mc echo it.
+        // UploadPart returns a checksum even if the upload specifies no checksum algorithm. Clients such as MinIO's mc repeat that checksum
+        // in the part list, so it must be accepted.
         var matched = ImmutableArray.CreateBuilder<PartRecord>(Parts.Length);
         foreach (var listed in Parts)
         {
@@ -146,8 +150,8 @@ internal sealed class PartList
     }
 
     /// <summary>
-    /// Combines part checksums using the upload's algorithm, which defaults to CRC64NVME. Returns null if a part lacks that checksum, as legacy parts
-    /// may, or if an SSE-KMS or SSE-C upload specified no algorithm.
+    /// Combines part checksums using the upload's algorithm, which defaults to CRC64NVME. Returns null if a part lacks that checksum, which
+    /// is possible for parts written by earlier releases. Also returns null if an SSE-KMS or SSE-C upload specified no algorithm.
     /// </summary>
     public static ChecksumRecord? ComputeChecksum(UploadRecord upload, ImmutableArray<PartRecord> parts)
         => upload.ChecksumAlgorithm != 0
@@ -156,8 +160,8 @@ internal sealed class PartList
             : Combine(ChecksumAlgorithm.Crc64Nvme, ChecksumType.FullObject, parts, part => part.WholeChecksum ?? part.Checksum);
 
     /// <summary>
-    /// Verifies the client's object checksum against the parts. If the upload specified no algorithm, S3 ignores non-default algorithms; BleepStore
-    /// verifies them when they can be computed from the part checksums.
+    /// Verifies the client's object checksum against the parts. If the upload specified no algorithm, S3 ignores any checksum other than
+    /// the default CRC64NVME. BleepStore verifies such a checksum if it can be computed from the part checksums.
     /// </summary>
     /// <exception cref="S3Exception">BadDigest or InvalidRequest.</exception>
     public static void VerifyObjectChecksum(Requests.S3Request request, UploadRecord upload, ChecksumRecord? checksum, ImmutableArray<PartRecord> parts)

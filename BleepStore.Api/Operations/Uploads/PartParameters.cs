@@ -11,7 +11,7 @@ namespace BleepStore.Api.Operations.Uploads;
 internal static class PartParameters
 {
     /// <summary>The part number of UploadPart and UploadPartCopy.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: not from 1 to 10,000.</exception>
+    /// <exception cref="S3Exception">InvalidArgument: the value is not an integer from 1 to 10,000.</exception>
     public static int ReadNumber(S3Request request)
     {
         var text = request.Query["partNumber"] ?? "";
@@ -33,7 +33,10 @@ internal static class PartParameters
             : throw new S3Exception(S3Errors.AccessDenied);
     }
 
-    /// <summary>Finds the requested upload, also allowing callers that a policy authorizes to abort or list it. ACL grants are not sufficient.</summary>
+    /// <summary>
+    /// Finds the upload for AbortMultipartUpload or ListParts. Access is granted to the initiator, the bucket owner and any caller that a
+    /// policy allows to perform the operation. ACL grants are not sufficient.
+    /// </summary>
     /// <exception cref="S3Exception">AccessDenied: the upload belongs to another account.</exception>
     public static async ValueTask<UploadRecord?> FindUploadAsync(
         IMetadataStore metadata, Authorizer authorizer, S3Request request, CancellationToken cancellationToken)

@@ -65,7 +65,7 @@ internal sealed class UploadPartCopy(
 
     /// <summary>Parses the source range. Unlike GetObject, this rejects malformed ranges.</summary>
     /// <exception cref="S3Exception">
-    /// InvalidArgument if the range is malformed or ends past the source; InvalidRequest if it starts past the source.
+    /// InvalidArgument if the range is malformed or extends beyond the end of the source; InvalidRequest if it starts beyond the end.
     /// </exception>
     private static ByteRange ReadRange(S3Request request, long size)
     {

@@ -8,8 +8,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.AccessLogs;
 
 /// <summary>
-/// Checks whether the target bucket's policy denies access log delivery. Unlike AWS, no explicit Allow is required, because both buckets belong to
-/// the same account. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/enable-server-access-logging.html
+/// Checks whether the target bucket's policy denies access log delivery. Unlike AWS, BleepStore requires no explicit Allow, because the
+/// source and target buckets belong to the same account. See
+/// https://docs.aws.amazon.com/AmazonS3/latest/userguide/enable-server-access-logging.html
 /// </summary>
 internal sealed class AccessLogPolicy(StoreRegion region, TimeProvider time)
 {

@@ -20,7 +20,9 @@ internal sealed class AclReader(IMetadataStore metadata)
     ];
 
     /// <summary>Parses the ACL headers, or returns null if there are none.</summary>
-    /// <exception cref="S3Exception">A canned ACL is combined with grants, or the canned ACL or a grantee is unknown.</exception>
+    /// <exception cref="S3Exception">
+    /// The request combines a canned ACL with grants, names an unknown canned ACL, or names an unknown grantee.
+    /// </exception>
     public async ValueTask<AccessControlList?> FromHeadersAsync(
         S3Request request, string ownerId, string? bucketOwnerId, CancellationToken cancellationToken)
     {

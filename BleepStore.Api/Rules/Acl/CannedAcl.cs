@@ -32,7 +32,7 @@ internal static class CannedAcl
             "bucket-owner-read" => ForBucketOwner(ownerAcl, bucketOwnerId, AclPermission.Read),
             BucketOwnerFullControl => ForBucketOwner(ownerAcl, bucketOwnerId, AclPermission.FullControl),
 
-            // AWS returns no message here, which the AWS CLI fails to handle, so supply one.
+            // AWS returns this error without a message. Supply one, because the AWS CLI cannot handle a missing message.
             _ => throw new S3Exception(S3Errors.Argument("x-amz-acl", name, "There is no such canned ACL")),
         };
     }

@@ -16,7 +16,10 @@ internal static class WriteConditions
     /// <summary>Conditional delete headers, for the OpenAPI document.</summary>
     public static readonly ImmutableArray<string> DeleteHeaders = ["If-Match", SizeHeader, TimeHeader];
 
-    /// <summary>Reads If-Match and If-None-Match, and adds any ownership restriction on overwrites.</summary>
+    /// <summary>
+    /// Reads If-Match and If-None-Match. If the caller may overwrite only its own account's objects, adds that restriction to the
+    /// condition.
+    /// </summary>
     /// <exception cref="S3Exception">501: a value that S3 does not implement for writes.</exception>
     public static WriteCondition Read(S3Request request) => Read(request, isDelete: false);
 

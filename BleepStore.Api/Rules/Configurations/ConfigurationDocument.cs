@@ -9,7 +9,7 @@ namespace BleepStore.Api.Rules.Configurations;
 
 /// <summary>Parses, serializes and caches one type of bucket configuration. Each type has a single thread-safe instance.</summary>
 /// <typeparam name="T">The immutable parsed configuration.</typeparam>
-/// <param name="name">The subresource name, also used as the key in the bucket record.</param>
+/// <param name="name">The subresource name, under which the bucket record also stores the document.</param>
 /// <param name="root">Name of the XML root element.</param>
 /// <param name="parse">Parses the document, throwing <see cref="S3Exception"/> if it is invalid.</param>
 /// <param name="write">Writes the root element's children in the same order as AWS.</param>
@@ -17,13 +17,14 @@ internal sealed class ConfigurationDocument<[DynamicallyAccessedMembers(Dynamica
     string name, string root, Func<XmlNode, T> parse, Action<S3XmlWriter, T> write)
     where T : class
 {
-    // Keyed by string reference, so each parsed document is cached for the lifetime of its bucket record.
+    // The cache key is the XML string instance in the bucket record, so each parsed document is cached for the lifetime of its bucket
+    // record.
     private readonly ConditionalWeakTable<string, T> _compiled = [];
 
     /// <summary>Query name of the subresource.</summary>
     public string Name { get; } = name;
 
-    /// <summary>Parses the stored format when it has more fields than the wire format.</summary>
+    /// <summary>A separate parser for the stored XML. Set it if the stored XML has more fields than the XML that clients send.</summary>
     public Func<XmlNode, T>? ParseStored { get; init; }
 
     /// <summary>Writes the format read by <see cref="ParseStored"/>.</summary>

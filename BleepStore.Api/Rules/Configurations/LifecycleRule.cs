@@ -27,7 +27,7 @@ internal sealed record LifecycleRule
     /// <summary>The date (midnight UTC) on which the current version expires.</summary>
     public DateTimeOffset? ExpirationDate { get; init; }
 
-    /// <summary>Whether to remove delete markers that have no remaining versions, or null if unspecified.</summary>
+    /// <summary>Whether to remove a delete marker once it is the only version of its key. Null if unspecified.</summary>
     public bool? ExpiredObjectDeleteMarker { get; init; }
 
     /// <summary>Days after which a noncurrent version is deleted.</summary>

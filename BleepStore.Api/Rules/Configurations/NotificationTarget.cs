@@ -47,7 +47,7 @@ internal sealed record NotificationTarget
     /// <summary>The key suffix filter, or null to match all keys.</summary>
     public string? Suffix { get; init; }
 
-    /// <summary>The target name, taken from the last component of the ARN.</summary>
+    /// <summary>The last component of the ARN, which names an entry in the <c>queue.targets</c> setting.</summary>
     public string Name => Arn[(Arn.LastIndexOf(':') + 1)..];
 
     public static NotificationTarget Parse(XmlNode node, NotificationKind kind)

@@ -8,7 +8,7 @@ namespace BleepStore.Api.Rules.Configurations;
 /// <param name="BlockPublicAcls">Rejects new public ACLs.</param>
 /// <param name="IgnorePublicAcls">Ignores public ACL grants.</param>
 /// <param name="BlockPublicPolicy">Rejects new public bucket policies.</param>
-/// <param name="RestrictPublicBuckets">Limits access through a public policy to the owner's account.</param>
+/// <param name="RestrictPublicBuckets">If the bucket policy is public, only the bucket owner's account can gain access through it.</param>
 internal sealed record PublicAccessBlock(bool BlockPublicAcls, bool IgnorePublicAcls, bool BlockPublicPolicy, bool RestrictPublicBuckets)
 {
     public static readonly PublicAccessBlock None = new(BlockPublicAcls: false, IgnorePublicAcls: false, BlockPublicPolicy: false, RestrictPublicBuckets: false);

@@ -10,7 +10,10 @@ namespace BleepStore.Api.Rules.Content;
 internal sealed partial class BlobWriter(
     IObjectStorage storage, BlobIdSource ids, FreeSpaceGuard freeSpace, InlineLimit inline, ILogger<BlobWriter> logger)
 {
-    /// <summary>Consumes <paramref name="content"/>. Small bodies are buffered for inline storage; larger bodies are written to a durable blob.</summary>
+    /// <summary>
+    /// Consumes <paramref name="content"/>. A small body is buffered so that it can be stored inline, that is, in the metadata store. A
+    /// larger body is written durably to the storage backend as a blob.
+    /// </summary>
     /// <param name="length">The plaintext length in bytes, or null if unknown.</param>
     /// <param name="dataKey">The encryption key, or null to store plaintext.</param>
     /// <exception cref="StorageFullException">There is not enough free space. No partial data remains.</exception>
@@ -106,7 +109,10 @@ internal sealed partial class BlobWriter(
     public static bool IsDefiniteFailure(Exception e)
         => e is OperationCanceledException or MetadataBusyException or MetadataFullException or MetadataUnavailableException { OutcomeUnknown: false };
 
-    /// <summary>Deletes blobs that will never be referenced. If deletion fails, the orphan sweep handles them. Inline data needs no cleanup.</summary>
+    /// <summary>
+    /// Deletes blobs that will never be referenced. If deletion fails, the orphan sweep (the background cleanup of unreferenced blobs)
+    /// handles them. Inline data needs no cleanup.
+    /// </summary>
     public async ValueTask DiscardAsync(WrittenContent content)
     {
         foreach (var segment in content.Segments.Where(segment => segment.Kind == SegmentKind.Blob))
@@ -122,7 +128,10 @@ internal sealed partial class BlobWriter(
         }
     }
 
-    /// <summary>Converts a segment to a storage reference. For encrypted segments, the length is the ciphertext length.</summary>
+    /// <summary>
+    /// Converts a segment (a contiguous piece of object data, as recorded in metadata) to the storage backend's blob reference. For
+    /// encrypted segments, the length is the ciphertext length.
+    /// </summary>
     public static StoredBlob ToBlob(Segment segment) => new(
         new BlobId(segment.BlobId),
         segment.Backend,
@@ -138,7 +147,8 @@ internal sealed partial class BlobWriter(
 
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // The space reserved for the checksum also allows a final read at the end of the stream, which triggers the source's validation.
+        // The source stream validates the body only when a read reaches its end. That last read needs free buffer space, which the bytes
+        // reserved for the checksum provide.
         var bytes = new byte[length + (dataKey is null ? 0 : EncryptedLayout.TagBytes) + InlineBody.ChecksumBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)

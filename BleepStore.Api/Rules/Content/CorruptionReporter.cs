@@ -3,7 +3,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Logs and counts corruption detected by requests. Call it once, at the point where the exception is handled.</summary>
+/// <summary>Logs and counts corruption detected by requests. Report each exception once, at the point where it is handled.</summary>
 internal sealed partial class CorruptionReporter(CorruptionCounters counts, ILogger<CorruptionReporter> logger)
 {
     private const int MaxLoggedKey = 1024;

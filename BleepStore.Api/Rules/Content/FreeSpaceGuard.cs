@@ -5,7 +5,7 @@ namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
 /// Rejects writes when free space on the data or metadata file system falls below <c>storage.min_free</c>. Deletes, garbage collection and
-/// checkpoints continue. Thread-safe.
+/// database checkpoints continue. Thread-safe.
 /// </summary>
 /// <param name="blobSpace">Measures blob storage. Total is null if unknown; both values are null if storage is unbounded.</param>
 /// <param name="metadataSpace">Measures metadata storage.</param>

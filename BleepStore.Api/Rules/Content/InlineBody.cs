@@ -5,8 +5,9 @@ using BleepStore.Storage.Checksums;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// The storage format of an inline segment: the data (encrypted or plaintext), followed by a 4-byte little-endian CRC-32C of the blob ID and data.
-/// The checksum detects corrupt or misplaced rows in any metadata engine.
+/// The storage format of inline data, which is a small object or part kept in a metadata row. The row holds the data (encrypted or
+/// plaintext), followed by a 4-byte little-endian CRC-32C of the blob ID and data. With any metadata engine, the checksum detects a row
+/// that is corrupt or stored under the wrong ID.
 /// </summary>
 internal static class InlineBody
 {

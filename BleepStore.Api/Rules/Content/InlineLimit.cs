@@ -2,10 +2,15 @@ using BleepStore.Api.Rules.Encryption;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>The largest plaintext body that is stored inline in metadata instead of as a blob.</summary>
+/// <summary>
+/// The maximum size, before encryption, of a body that is stored inline (in the metadata store) instead of as a blob in the storage
+/// backend.
+/// </summary>
 internal sealed record InlineLimit(int Bytes)
 {
-    /// <summary>Caps the configured threshold at the engine's limit. The result is 0 if the engine cannot store inline data.</summary>
+    /// <summary>
+    /// Caps the configured threshold at the metadata engine's limit. The result is 0 if the engine cannot store inline data.
+    /// </summary>
     /// <param name="configured">The configured threshold in bytes.</param>
     /// <param name="engineBytes">The engine's maximum inline payload per command.</param>
     public static InlineLimit Create(long configured, int engineBytes) => new((int)Math.Clamp(engineBytes - InlineBody.ChecksumBytes - EncryptedLayout.TagBytes, 0, configured));

@@ -8,8 +8,8 @@ namespace BleepStore.Api.Rules.Content;
 internal sealed record CopiedContent(WrittenContent Content, string ETag, ChecksumRecord Checksum);
 
 /// <summary>The encryption keys for a copy.</summary>
-/// <param name="Source">The source key, or null if the source is unencrypted.</param>
-/// <param name="Target">The destination key, or null to store plaintext.</param>
+/// <param name="Source">The key that decrypts the source, or null if the source is unencrypted.</param>
+/// <param name="Target">The key that encrypts the copy, or null to store plaintext.</param>
 internal readonly record struct CopyKeys(DataKey? Source, DataKey? Target);
 
 /// <summary>Copies a range of an object. The source is always verified so that corrupt data never receives a new, valid checksum.</summary>

@@ -5,13 +5,16 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Opens a byte range of a single-part or multipart object as one stream.</summary>
+/// <summary>
+/// Opens a byte range of a single-part or multipart object as one stream. Object data consists of contiguous pieces called segments. Each
+/// segment is stored either as a blob in the storage backend or inline in the metadata store.
+/// </summary>
 /// <param name="keys">Supplies decryption keys for integrity checks, or null if keys are unavailable.</param>
 internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage storage, ObjectKeys? keys = null)
 {
     private const int PartsPerPage = 100;
 
-    /// <summary>Opens a verified range, reusing any inline data that was loaded with the record.</summary>
+    /// <summary>Opens a range with checksum verification, reusing any inline data that was loaded with the record.</summary>
     /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
     public ValueTask<Stream> OpenAsync(ObjectWithBody found, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
     {
@@ -23,7 +26,10 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return OpenAsync(found.Object, offset, length, dataKey, cancellationToken);
     }
 
-    /// <summary>Opens a verified range. The caller must dispose the stream and hold a reader registration until then.</summary>
+    /// <summary>
+    /// Opens a range with checksum verification. The caller must dispose the stream. Until then, the caller must stay registered with
+    /// <c>ReaderRegistry</c> so that garbage collection keeps the data.
+    /// </summary>
     /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
     public async ValueTask<Stream> OpenAsync(ObjectRecord record, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
     {
@@ -92,7 +98,10 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
             : dataKey is not null || !segment.KeySalt.IsEmpty ? await OpenEncryptedAsync(segment, offset, length, dataKey, cancellationToken)
             : await storage.OpenAsync(BlobWriter.ToBlob(segment), offset, length, cancellationToken) ?? throw MissingData(segment);
 
-    /// <summary>Returns the data key for an integrity check, or null if the object is unencrypted, uses SSE-C or has an unavailable key.</summary>
+    /// <summary>
+    /// Returns the object's decryption key for an integrity check, or null if the object is unencrypted, uses SSE-C or has an unavailable
+    /// key.
+    /// </summary>
     /// <exception cref="InvalidDataException">The encryption record is corrupt.</exception>
     public ValueTask<DataKey?> FindServerManagedKeyAsync(EncryptionRecord? encryption, CancellationToken cancellationToken)
         => keys is null || encryption is null ? ValueTask.FromResult<DataKey?>(null) : keys.FindServerManagedAsync(encryption, cancellationToken);
@@ -164,7 +173,10 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return from < to ? new SegmentSlice(segment, from - position, to - from) : null;
     }
 
-    /// <summary>Enumerates the parts in a manifest chunk. Parts before the range yield only a size, which avoids loading their records.</summary>
+    /// <summary>
+    /// Enumerates the parts in a manifest chunk (a row that lists up to 1,000 parts of a completed upload). Parts before the range yield
+    /// only a size, which avoids loading their records.
+    /// </summary>
     private async IAsyncEnumerable<(PartRecord? Part, long Size)> PartsAsync(
         ManifestChunk chunk, long offset, long end, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -4,7 +4,10 @@ using BleepStore.Api.Requests;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Lets <c>bleepstore import</c> preserve modification times. Only the store's root user can use this header.</summary>
+/// <summary>
+/// Lets <c>bleepstore import</c> preserve modification times by sending them in a header. The header applies only to requests signed with
+/// the server's root credentials.
+/// </summary>
 internal static class OriginalTime
 {
     public const string Header = "x-bleepstore-original-time";

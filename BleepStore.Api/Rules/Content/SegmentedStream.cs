@@ -3,7 +3,9 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Content;
 
-/// <summary>Concatenates segment slices, opening each one on demand.</summary>
+/// <summary>
+/// Joins byte ranges of an object's segments (its separately stored pieces) into one stream, opening each range on demand.
+/// </summary>
 internal sealed class SegmentedStream(ObjectReader reader, IAsyncEnumerable<SegmentSlice> slices, DataKey? dataKey) : ReadOnlyStream
 {
     private readonly IAsyncEnumerator<SegmentSlice> _slices = slices.GetAsyncEnumerator();

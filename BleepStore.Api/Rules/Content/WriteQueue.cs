@@ -25,10 +25,13 @@ internal enum WriteMode
 /// <param name="Mode">When writes are acknowledged.</param>
 internal sealed record WriteQueueSettings(WriteMode Mode);
 
-/// <summary>Commits objects whose data is already durable, either directly or through a persistent first-in, first-out queue that survives restarts.</summary>
+/// <summary>
+/// Commits the metadata of objects whose data is already durable. A commit runs either directly or through a persistent first-in, first-out
+/// queue that survives restarts.
+/// </summary>
 internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataStore metadata, BlobWriter blobs, EventIntents events, TimeProvider time, ILogger<WriteQueue> logger) : BackgroundService
 {
-    /// <summary>The response header that contains the task ID.</summary>
+    /// <summary>The response header that contains the task ID, which is used to look up the outcome of a queued write.</summary>
     public const string Header = "x-bleepstore-task-id";
 
     private const int IdLength = 16;
@@ -68,7 +71,7 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
 
         await ScheduleAsync(item);
 
-        // Clients treat 202 as success, so a conditional write must be decided before the response.
+        // Clients treat 202 as success, so a conditional write, whose precondition may still fail, must finish before the response is sent.
         return canDefer && settings.Mode == WriteMode.Async && write.Condition == WriteCondition.None
             ? (new WriteOutcome(WriteStatus.Waiting), Convert.ToHexStringLower(item.Id))
             : (await item.Completion.Task.WaitAsync(cancellationToken), null);
@@ -99,7 +102,10 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         await base.StartAsync(cancellationToken);
     }
 
-    /// <summary>Applies writes left in the queue by other processes. The orphan sweep handles the data of rejected writes.</summary>
+    /// <summary>
+    /// Applies writes left in the queue by other processes. If such a write is rejected, its data is left for the background cleanup of
+    /// unreferenced blobs.
+    /// </summary>
     public static async ValueTask RecoverAsync(IMetadataStore metadata, TimeProvider time, CancellationToken cancellationToken)
     {
         while ((await metadata.ExecuteAsync(new RunWrites { Time = time.GetUtcNow() }, cancellationToken)).Length > 0)

@@ -77,7 +77,9 @@ internal sealed class CorsEvaluator(IMetadataStore metadata, DefaultOrigins defa
             .With("Method", method ?? "OPTIONS")
             .With("ResourceType", resource.ToString().ToUpperInvariant());
 
-    /// <summary>Returns the bucket's rules or the defaults. Returns null if the bucket is missing and there are no defaults.</summary>
+    /// <summary>
+    /// Returns the bucket's rules, falling back to the server defaults. Returns null if the bucket is missing and there are no defaults.
+    /// </summary>
     private async ValueTask<ImmutableArray<CorsRule>?> FindRulesAsync(string? name, CancellationToken cancellationToken)
     {
         ImmutableArray<CorsRule> byDefault = _default is null ? [] : [_default];

@@ -5,8 +5,9 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// The random key of an object or upload. Each segment is encrypted with a subkey derived from this key, a salt and the blob ID. The segment record
-/// stores a commitment to that subkey. Thread-safe.
+/// The random encryption key of an object or multipart upload. Each segment (a separately stored piece of the data) is encrypted with a
+/// subkey derived from this key, a salt and the blob ID. The segment record stores a key commitment: a value derived together with the
+/// subkey, which detects a wrong key. Thread-safe.
 /// </summary>
 /// <param name="key">32 random bytes.</param>
 /// <param name="eTagKey">The HMAC key that masks the MD5 in ETags, or null to use the MD5 directly.</param>
@@ -22,7 +23,10 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
     // HKDF domain separation label. A new purpose or format version needs a new label.
     private static ReadOnlySpan<byte> Purpose => "bleepstore segment 1"u8;
 
-    /// <summary>Computes the ETag: the MD5 for SSE-S3, or an HMAC of the MD5 that does not reveal the content for other modes.</summary>
+    /// <summary>
+    /// Computes the ETag. For SSE-S3, it is the MD5. For other modes, it is an HMAC of the MD5, so that the ETag does not reveal the
+    /// content.
+    /// </summary>
     public string ComputeETag(ReadOnlySpan<byte> md5)
         => Convert.ToHexStringLower(eTagKey is null ? md5 : HMACSHA256.HashData(eTagKey, md5).AsSpan(0, Md5Bytes));
 
@@ -62,8 +66,8 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
     }
 
     /// <summary>
-    /// Returns the key salt for ciphertext that is copied from blob <paramref name="id"/> to a new blob. It ends with the ID that the segment key
-    /// was derived from.
+    /// Returns the key salt for ciphertext that is copied from blob <paramref name="id"/> to a new blob. The subkey was derived from the
+    /// original blob ID, so that ID is appended to the salt to keep the copy decryptable.
     /// </summary>
     public static ReadOnlyMemory<byte> PinBlobId(ReadOnlyMemory<byte> keySalt, BlobId id)
     {

@@ -4,7 +4,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Rules.Encryption;
 
-/// <summary>Decrypts a range of a segment. Each frame is fully authenticated before any of its data is returned.</summary>
+/// <summary>
+/// Decrypts a range of a segment (a separately stored piece of an object). The ciphertext consists of 64 KiB blocks called frames. Each
+/// frame is fully authenticated before any of its data is returned.
+/// </summary>
 internal sealed class DecryptingStream : ReadOnlyStream
 {
     private readonly Stream _source;

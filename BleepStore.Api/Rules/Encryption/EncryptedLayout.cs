@@ -1,8 +1,9 @@
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// The layout of encrypted data: 64 KiB frames of ciphertext followed by a tag. The last frame may be shorter. Frames align with storage frames to
-/// avoid extra I/O on range reads.
+/// The layout of encrypted data: a sequence of 64 KiB blocks called frames. Each frame holds ciphertext and ends with an authentication
+/// tag. The last frame may be shorter. Frames align with the checksummed blocks of the storage layer, which avoids extra I/O on range
+/// reads.
 /// </summary>
 internal static class EncryptedLayout
 {

@@ -5,8 +5,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Encrypts a stream frame by frame. The final frame is emitted only after the source ends, so a source that throws on its last read never produces a
-/// valid segment. Disposes the cipher but not the source.
+/// Encrypts a stream in 64 KiB blocks called frames. The final frame is emitted only after the source ends, so a source that throws on its
+/// last read never produces complete, valid ciphertext. Disposes the cipher but not the source.
 /// </summary>
 internal sealed class EncryptingStream(Stream source, SegmentCipher cipher) : ReadOnlyStream
 {

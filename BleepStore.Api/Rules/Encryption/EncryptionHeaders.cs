@@ -82,7 +82,7 @@ internal static class EncryptionHeaders
     /// <summary>Parses the SSE-C key, or returns null if there is none.</summary>
     /// <param name="field">Value of a header or form field by its name; null when absent.</param>
     /// <param name="isSecure">Whether SSE-C keys are allowed on this connection.</param>
-    /// <exception cref="S3Exception">One of the three headers is missing or wrong, or the connection is not encrypted.</exception>
+    /// <exception cref="S3Exception">One of the three SSE-C headers is missing or wrong, or the connection is not encrypted.</exception>
     public static CustomerKey? ReadCustomerKey(Func<string, string?> field, bool isSecure)
         => Parse(field(CustomerAlgorithm), field(CustomerKeyValue), field(CustomerKeyMd5), isSecure);
 
@@ -99,7 +99,9 @@ internal static class EncryptionHeaders
         => Parse(field(SourceCustomerAlgorithm), field(SourceCustomerKey), field(SourceCustomerKeyMd5), isSecure);
 
     /// <summary>Rejects encryption headers that are valid only when creating an object.</summary>
-    /// <param name="mayRepeat">Encryption settings that the headers may repeat, as mc does when it completes an upload.</param>
+    /// <param name="mayRepeat">
+    /// The upload's encryption settings. Headers that match them are accepted, because MinIO's mc resends them when it completes an upload.
+    /// </param>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
     public static void RejectWriteHeaders(Func<string, string?> field, EncryptionRecord? mayRepeat = null)
     {
@@ -201,7 +203,7 @@ internal static class EncryptionHeaders
     private static S3Exception InvalidContext(string context) => InvalidArgument(
         $"The header '{Context}' shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map", Context, context);
 
-    // The decoder ignores whitespace, but the value must be safe to echo in a response header.
+    // Reject whitespace explicitly. The Base64 decoder would ignore it, but the value must be safe to echo in a response header.
     private static byte[]? FromBase64(string text)
     {
         if (text.AsSpan().ContainsAny(" \t\r\n"))
@@ -213,7 +215,7 @@ internal static class EncryptionHeaders
         return Convert.TryFromBase64String(text, bytes, out var length) ? bytes[..length] : null;
     }
 
-    // Never pass a value that may contain a key.
+    // The value appears in the error response, so it must never contain an encryption key.
     private static S3Exception InvalidArgument(string message, string name = Algorithm, string? value = null)
         => new(value is null ? S3Errors.Argument(name, message) : S3Errors.Argument(name, value, message));
 }

@@ -18,8 +18,8 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
         => ResolveRequest(request) is { } requested ? CreateAsync(requested, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
-    /// Selects the encryption for a copy. As in AWS, the source's settings are not inherited. If nothing is specified, a copy of an encrypted source
-    /// falls back to SSE-S3 instead of plaintext.
+    /// Selects the encryption for a copy. As in AWS, the source's settings are not inherited. If neither the request nor a default
+    /// specifies encryption, a copy of an encrypted source falls back to SSE-S3 instead of plaintext.
     /// </summary>
     /// <exception cref="S3Exception">The encryption parameters are invalid.</exception>
     public ValueTask<ObjectEncryption?> ForCopyAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
@@ -28,8 +28,8 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
-    /// Checks whether a self-copy counts as an encryption change, even if the result is identical. It does if the request or bucket specifies
-    /// encryption, or if the source uses SSE-KMS or SSE-C.
+    /// Checks whether copying an object onto itself counts as an encryption change. It counts if the request or bucket specifies
+    /// encryption, or if the source uses SSE-KMS or SSE-C. The resulting settings need not differ from the current ones.
     /// </summary>
     public static bool MayChangeEncryption(S3Request request, ObjectRecord source)
         => request.Header(EncryptionHeaders.Algorithm) is not null
@@ -37,7 +37,7 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             || source.Encryption is { Mode: not EncryptionMode.SseS3 }
             || EncryptionConfiguration.Document.Find(request.Bucket) is not null;
 
-    /// <summary>Resolves the key for reading an object. Returns null if the object is unencrypted.</summary>
+    /// <summary>Resolves the decryption key for reading an object. Returns null if the object is unencrypted.</summary>
     /// <exception cref="S3Exception">The SSE-C key is missing, incorrect or not applicable.</exception>
     public ValueTask<ObjectEncryption?> ForReadAsync(S3Request request, ObjectRecord record, CancellationToken cancellationToken)
     {
@@ -45,7 +45,7 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
         return OpenAsync(record.Encryption, EncryptionHeaders.ReadDecryptionKey(request.Header, IsSecure(request)), cancellationToken);
     }
 
-    /// <summary>Resolves the key for a copy source. Returns null if the source is unencrypted.</summary>
+    /// <summary>Resolves the decryption key for a copy source. Returns null if the source is unencrypted.</summary>
     /// <exception cref="S3Exception">The SSE-C key is missing, incorrect or not applicable.</exception>
     public ValueTask<ObjectEncryption?> ForSourceAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
         => OpenAsync(source.Encryption, EncryptionHeaders.ReadSourceKey(request.Header, IsSecure(request)), cancellationToken);
@@ -79,7 +79,10 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
 
     private bool IsSecure(S3Request request) => request.Incoming.IsTls || settings.AllowsCustomerKeysOverHttp;
 
-    /// <summary>Applies the bucket's default encryption to a server-generated object. Returns null for plaintext.</summary>
+    /// <summary>
+    /// Applies the bucket's default encryption to an object that the server writes itself, such as an access log. Returns null for
+    /// plaintext.
+    /// </summary>
     public ValueTask<ObjectEncryption?> ForBucketAsync(BucketRecord bucket, CancellationToken cancellationToken)
         => GetBucketDefault(bucket) is { } requested ? CreateAsync(requested, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
@@ -165,7 +168,7 @@ internal static class EncryptionResponseExtensions
         _ => response,
     };
 
-    /// <summary>Adds the encryption headers and the encryption context, which only write responses include.</summary>
+    /// <summary>Adds the encryption headers and the encryption context. Only responses to writes include the context.</summary>
     public static S3Response WithNewEncryption(this S3Response response, ObjectEncryption? encryption)
         => response.WithEncryption(encryption).With(EncryptionHeaders.Context, response.Error is null ? encryption?.Record.Context : null);
 }

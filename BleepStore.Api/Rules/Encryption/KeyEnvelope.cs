@@ -5,8 +5,10 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Wraps a data key with a 32-byte key. The layout is salt, commitment, encrypted key and tag. The subkey and commitment are derived together, so
-/// only one key can open the envelope and a wrong key is detected before decryption.
+/// Encrypts (wraps) an object's data key under a 32-byte wrapping key. The resulting envelope holds a salt, a commitment, the encrypted
+/// data key and an authentication tag. HKDF derives two values from the wrapping key and salt: the subkey that encrypts the data key, and
+/// the commitment. Checking the commitment detects a wrong wrapping key before decryption and ensures that only one key can open the
+/// envelope.
 /// </summary>
 internal static class KeyEnvelope
 {
@@ -17,7 +19,9 @@ internal static class KeyEnvelope
     private const int WrappedBytes = SaltBytes + CommitmentBytes + DataKey.SizeBytes + TagBytes;
 
     /// <summary>Wraps a data key.</summary>
-    /// <param name="purpose">The mode, key ID and context. This value is not stored in the envelope and is required to unwrap it.</param>
+    /// <param name="purpose">
+    /// The mode, key ID and context. This value is not stored in the envelope, so the caller must supply it again to unwrap the key.
+    /// </param>
     public static byte[] Wrap(ReadOnlySpan<byte> wrappingKey, ReadOnlySpan<byte> dataKey, ReadOnlySpan<byte> purpose)
     {
         var wrapped = new byte[WrappedBytes];

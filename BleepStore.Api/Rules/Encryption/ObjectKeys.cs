@@ -7,7 +7,7 @@ namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>An object's encryption settings and unwrapped data key.</summary>
 /// <param name="Record">The encryption metadata stored with the object.</param>
-/// <param name="Key">The data key.</param>
+/// <param name="Key">The data key: the random per-object key that protects the object's data.</param>
 /// <param name="CustomerKeyMd5">The MD5 of the SSE-C key to echo in responses, or null for other modes.</param>
 internal sealed record ObjectEncryption(EncryptionRecord Record, DataKey Key, string? CustomerKeyMd5);
 
@@ -89,7 +89,10 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         }
     }
 
-    /// <summary>Returns whether a KMS key id names the default key, which is backed by the first store key.</summary>
+    /// <summary>
+    /// Returns whether a KMS key ID names the built-in SSE-KMS key. That key is store key 1, the first of the wrapping keys that
+    /// <see cref="StoreKeys"/> keeps in metadata.
+    /// </summary>
     public static bool IsManagedKey(string id) => id == ManagedKeyId || id.EndsWith(':' + ManagedKeyId, StringComparison.Ordinal);
 
     private async ValueTask<(string Id, byte[] Key)> FindKmsKeyAsync(string id, bool isNew, CancellationToken cancellationToken)
@@ -105,7 +108,7 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
                 id.StartsWith("arn:", StringComparison.Ordinal) || Guid.TryParse(id, out _) ? $"Key '{id}' does not exist" : $"Invalid keyId '{id}'"));
         }
 
-        // The built-in alias must always map to store key 1, because records contain the alias and not the key number.
+        // The built-in alias must always map to store key 1, because objects' encryption records contain the alias and not the key number.
         if (isNew)
         {
             await storeKeys.GetCurrentAsync(cancellationToken);
@@ -114,7 +117,8 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         return (id, await storeKeys.GetAsync("1", cancellationToken));
     }
 
-    // Derive from the wrapping key: a retried upload gets a new data key but must produce the same ETag.
+    // Derive the ETag's HMAC key from the wrapping key, not the data key. A retried upload gets a new data key but must produce the same
+    // ETag.
     private static byte[]? DeriveETagKey(EncryptionMode mode, byte[] wrappingKey)
         => mode == EncryptionMode.SseS3 ? null : HKDF.Expand(HashAlgorithmName.SHA256, wrappingKey, DataKey.SizeBytes, ETagPurpose.ToArray());
 }

@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Encrypts a segment's frames with AES-256-GCM and a per-segment key. The nonce contains the frame number and a final-frame flag, so reordering and
-/// truncation are detected. Not thread-safe.
+/// Encrypts a segment (a separately stored piece of an object) in 64 KiB blocks called frames, using AES-256-GCM and a per-segment key. The
+/// nonce contains the frame number and a final-frame flag, so reordering and truncation are detected. Not thread-safe.
 /// </summary>
 internal sealed class SegmentCipher : IDisposable
 {

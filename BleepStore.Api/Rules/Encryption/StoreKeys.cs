@@ -8,12 +8,13 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Manages the keys that wrap SSE-S3 data keys. They are stored in metadata, wrapped by the root key, so root key rotation does not rewrite objects.
-/// The first key is created on demand. Thread-safe.
+/// Manages store keys, which encrypt (wrap) the per-object data keys of SSE-S3. Store keys are kept in metadata and are themselves wrapped
+/// by the root key, the server's master encryption key. Rotating the root key therefore does not rewrite objects. The first store key is
+/// created on demand. Thread-safe.
 /// </summary>
 internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimeProvider time)
 {
-    /// <summary>The key that wraps new data keys.</summary>
+    /// <summary>The ID of the store key that wraps new data keys.</summary>
     private const int CurrentId = 1;
 
     private readonly ConcurrentDictionary<int, byte[]> _keys = new();

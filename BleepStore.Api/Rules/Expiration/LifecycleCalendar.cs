@@ -1,7 +1,7 @@
 namespace BleepStore.Api.Rules.Expiration;
 
 /// <summary>Converts the day counts in lifecycle rules to due dates.</summary>
-/// <param name="Day">The length of a day: 24 hours, or less for testing rules.</param>
+/// <param name="Day">The length of a day: normally 24 hours, but it can be shortened to test lifecycle rules.</param>
 internal sealed record LifecycleCalendar(TimeSpan Day)
 {
     /// <summary>The 24-hour calendar, used for dates reported to clients.</summary>

@@ -42,7 +42,10 @@ internal static class LifecycleEvaluator
         return found;
     }
 
-    /// <summary>Returns how many newer noncurrent versions must exist before this version is deleted, or null if it is not yet due.</summary>
+    /// <summary>
+    /// Returns how many newer noncurrent versions must exist before this version is deleted. Returns null if no rule makes the version due
+    /// for deletion yet.
+    /// </summary>
     /// <param name="version">The noncurrent version or delete marker.</param>
     /// <param name="since">The time at which the version became noncurrent.</param>
     public static int? FindRetainedVersionCount(
@@ -60,7 +63,7 @@ internal static class LifecycleEvaluator
         return fewest;
     }
 
-    /// <summary>Checks whether a delete marker with no remaining versions is due for removal.</summary>
+    /// <summary>Checks whether a delete marker that is the only version of its key is due for removal.</summary>
     public static bool IsMarkerDue(LifecycleConfiguration configuration, ObjectRecord marker, DateTimeOffset now, LifecycleCalendar calendar)
         => configuration.Rules.Any(rule => rule.IsEnabled
             && Matches(rule, marker)

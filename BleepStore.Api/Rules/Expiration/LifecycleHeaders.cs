@@ -4,7 +4,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Expiration;
 
-/// <summary>Adds expiration and abort dates to responses. The dates always use 24-hour days, even if a shorter lifecycle day is configured.</summary>
+/// <summary>
+/// Adds expiration and abort dates to responses. The dates always use 24-hour days, even if the server is configured with shorter days to
+/// test lifecycle rules.
+/// </summary>
 internal static class LifecycleHeaders
 {
     /// <summary>Adds <c>x-amz-expiration</c> if a rule applies to the current version.</summary>

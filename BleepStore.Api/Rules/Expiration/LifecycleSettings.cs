@@ -2,7 +2,7 @@ namespace BleepStore.Api.Rules.Expiration;
 
 /// <summary>Server-wide lifecycle settings.</summary>
 /// <param name="IsEnabled">If false, lifecycle rules are stored but not applied.</param>
-/// <param name="Day">Length of a day.</param>
+/// <param name="Day">The length of one day in lifecycle rules: normally 24 hours, but it can be shortened for testing.</param>
 internal sealed record LifecycleSettings(bool IsEnabled, TimeSpan Day)
 {
     public static readonly LifecycleSettings Default = new(IsEnabled: true, TimeSpan.FromDays(1));

@@ -4,8 +4,9 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Rules.Locks;
 
 /// <summary>
-/// Handles the governance retention bypass header. Authorization and execution read the same HTTP header, so a bypass always requires permission.
-/// Buckets without Object Lock ignore the header because cleanup scripts send it unconditionally.
+/// Handles the governance retention bypass header. The permission check and the operation both read the header through this class, so a
+/// bypass cannot take effect without permission. Buckets without Object Lock ignore the header because cleanup scripts send it
+/// unconditionally.
 /// </summary>
 internal static class GovernanceBypass
 {

@@ -7,8 +7,9 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Rules.Locks;
 
 /// <summary>
-/// Provides Object Lock condition keys from write headers or the PutObjectRetention and PutObjectLegalHold bodies. Dates use the same parser as the
-/// operations, so a date cannot be stored without being visible to policies.
+/// Provides Object Lock condition keys for policies. Values come from the XML body for PutObjectRetention and PutObjectLegalHold, and from
+/// the headers for other requests. This class parses dates the same way as the operations do, so policies see every date that an operation
+/// would store.
 /// </summary>
 internal static class LockConditionKeys
 {

@@ -16,13 +16,16 @@ namespace BleepStore.Api.Rules.Notifications;
 /// <param name="Wake">Signals that new events are available.</param>
 internal sealed record EventSubscribers(ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<bool> IsFull, Action Wake);
 
-/// <summary>Selects the event targets for a pending change. The resulting intent is committed with the metadata command.</summary>
+/// <summary>
+/// Selects the event targets for a pending change. The result is an intent: a description of the event and its targets, which is committed
+/// together with the change.
+/// </summary>
 internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider time)
 {
     /// <summary>The principal reported for lifecycle actions and access log delivery, as in AWS.</summary>
     private const string Service = "s3.amazonaws.com";
 
-    // Keyed by reference, so compiled rules are cached for the lifetime of their configuration.
+    // The cache key is the configuration instance, so compiled rules are cached for the lifetime of their configuration.
     private readonly ConditionalWeakTable<NotificationConfiguration, StrongBox<ImmutableArray<EventRule>>> _rules = [];
 
     /// <summary>Builds the event for a request, or returns null if there are no subscribers.</summary>
@@ -44,7 +47,9 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
 
     /// <summary>Builds the event for a server-initiated change, or returns null if there are no subscribers.</summary>
     /// <param name="type">The BleepStore event type, if any.</param>
-    /// <param name="notification">The S3 event name. For deletions, omit the last component.</param>
+    /// <param name="notification">
+    /// The S3 event name. For deletions, omit the last component (Delete or DeleteMarkerCreated), which is determined at commit time.
+    /// </param>
     public EventIntent? ForServer(string? type, string notification, BucketRecord bucket)
         => Create(type, notification, bucket);
 

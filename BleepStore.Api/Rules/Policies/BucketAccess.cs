@@ -10,13 +10,13 @@ namespace BleepStore.Api.Rules.Policies;
 /// <param name="Ownership">The Object Ownership setting.</param>
 internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAccessBlock Block, ObjectOwnership Ownership)
 {
-    /// <summary>The subresource name, also used as the policy's key in the bucket record.</summary>
+    /// <summary>The subresource name, under which the bucket record also stores the policy.</summary>
     public const string PolicyName = "policy";
 
     /// <summary>The settings of an unconfigured bucket.</summary>
     public static readonly BucketAccess Default = new(Policy: null, PublicAccessBlock.None, ObjectOwnership.ObjectWriter);
 
-    // Keyed by string reference, so each policy is cached for the lifetime of its bucket record.
+    // The cache key is the JSON string instance in the bucket record, so each policy is cached for the lifetime of its bucket record.
     private static readonly ConditionalWeakTable<string, PolicyDocument> Compiled = [];
 
     public bool AreAclsDisabled => Ownership == ObjectOwnership.BucketOwnerEnforced;

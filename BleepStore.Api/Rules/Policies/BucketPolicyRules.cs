@@ -1,6 +1,8 @@
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>Validates that a bucket policy's resources belong to the bucket and that its actions and conditions apply to them.</summary>
+/// <summary>
+/// Validates that a bucket policy's resources belong to the bucket and that the policy's actions and conditions apply to those resources.
+/// </summary>
 internal static class BucketPolicyRules
 {
     /// <summary>S3's limit: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucket-policies.html</summary>

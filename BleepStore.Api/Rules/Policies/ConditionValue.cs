@@ -127,7 +127,7 @@ internal sealed class ConditionValue
         var parts = SplitArn(value);
         if (parts.Length != _arn.Length)
         {
-            // A lone asterisk matches any well-formed ARN. All other patterns need the same number of components.
+            // A lone asterisk matches any well-formed ARN. Any other pattern must have as many components as the ARN.
             return _arn.Length == 1 && parts.Length == ArnParts && Source == "*";
         }
 

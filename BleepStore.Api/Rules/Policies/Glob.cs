@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Matches wildcard patterns: <c>*</c> matches any sequence and <c>?</c> matches one character. A separate mask marks the wildcards, so substituted
-/// policy variables cannot inject them.
+/// Matches wildcard patterns: <c>*</c> matches any sequence and <c>?</c> matches one character. A separate mask indicates which characters
+/// are wildcards, so a <c>*</c> or <c>?</c> in the value of a policy variable stays literal.
 /// </summary>
 internal static class Glob
 {

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Rules.Policies;
 /// <summary>A single operator and key in a statement's <c>Condition</c> block.</summary>
 /// <param name="Operator">The condition operator.</param>
 /// <param name="Key">The normalized condition key.</param>
-/// <param name="Values">The policy values. At least one must match, or none if the operator is negated.</param>
+/// <param name="Values">The policy values. At least one must match the request. If the operator is negated, none may match.</param>
 internal sealed record PolicyCondition(ConditionOperator Operator, string Key, ImmutableArray<ConditionValue> Values)
 {
     /// <summary>Checks whether the request satisfies the condition.</summary>
@@ -27,7 +27,8 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
             };
         }
 
-        // Without a set operator, a negated condition must hold for every value. Otherwise, a request could bypass it by adding a value.
+        // Without ForAllValues or ForAnyValue, a negated condition must hold for every request value. Otherwise, a request could bypass the
+        // condition by adding a value.
         var needsAll = Operator.Quantifier == Quantifier.ForAllValues || (Operator.Quantifier == Quantifier.None && Operator.IsNegated);
         foreach (var value in found)
         {

@@ -29,7 +29,9 @@ internal enum PrincipalKind
 /// <param name="Name">An account ID, ARN, unique ID, service name or <c>*</c>.</param>
 internal sealed record PolicyPrincipal(PrincipalKind Kind, string Name)
 {
-    /// <summary>Whether the name is a canonical account ID, which can be resolved locally.</summary>
+    /// <summary>
+    /// Whether the name is a canonical ID, which must belong to an account in this store, rather than a 12-digit account ID.
+    /// </summary>
     public bool IsCanonicalId { get; init; }
 }
 

@@ -18,13 +18,15 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
     /// <summary>Returns the stored form of a policy, in which each user or role ARN is paired with its current unique ID.</summary>
     /// <param name="text">The policy JSON.</param>
     /// <param name="policy">The parsed form of <paramref name="text"/>.</param>
-    /// <exception cref="PolicyException">The policy references a local account, user or role that does not exist.</exception>
+    /// <exception cref="PolicyException">
+    /// The policy references an account, user or role that should be in this store but does not exist.
+    /// </exception>
     public async ValueTask<string> BindAsync(string text, PolicyDocument policy, CancellationToken cancellationToken)
     {
         var bound = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var entry in policy.Statements.SelectMany(statement => statement.Principals?.Entries ?? []))
         {
-            // A 12-digit account ID may be external, but a canonical ID must exist in this store.
+            // A 12-digit account ID may belong to an account outside this store, but a canonical ID must exist in this store.
             if (entry.Kind == PrincipalKind.Identity
                 || (entry.IsCanonicalId && await metadata.FindAccountAsync(entry.Name, cancellationToken) is null))
             {
@@ -34,7 +36,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
             if (entry.Kind == PrincipalKind.Arn && IdentityArn.TryParse(entry.Name) is { } arn
                 && await accounts.FindIdAsync(arn.Account, cancellationToken) is { } accountId)
             {
-                // Only identities in local accounts can be verified.
+                // Only identities in this store's accounts can be verified.
                 var identity = await FindAsync(accountId, arn, cancellationToken) ?? throw Invalid(entry.Name);
                 bound[entry.Name] = Bound(identity.Id, entry.Name);
             }

@@ -56,7 +56,7 @@ internal static class S3Actions
             .Concat(AccountLevelActions.Select(name => (name, ActionTarget.None)))
             .ToFrozenDictionary(pair => "s3:" + pair.name, pair => pair.Item2, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>All actions by full name, <c>s3:GetObject</c>.</summary>
+    /// <summary>All actions by full name, such as <c>s3:GetObject</c>.</summary>
     public static IReadOnlyDictionary<string, ActionTarget> All => Targets;
 
     /// <summary>Returns the resource types of all actions that match a pattern, or null if none match.</summary>

@@ -69,7 +69,7 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
         ("GlobalEndpointTokenVersion", 2),
     ];
 
-    // Unsupported resources still report AWS quotas, because quota monitors would alert on 0 of 0.
+    // Unsupported resources still report AWS quotas, because quota monitors would treat "0 used of 0 allowed" as an exhausted quota.
     private static readonly (string Key, int Value)[] UnsupportedResources =
     [
         ("MFADevices", 0), ("MFADevicesInUse", 0), ("AccountMFAEnabled", 0), ("AccountPasswordPresent", 0), ("AccountSigningCertificatesPresent", 0),

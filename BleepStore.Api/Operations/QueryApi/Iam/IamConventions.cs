@@ -67,7 +67,7 @@ internal static class IamConventions
         }
     }
 
-    /// <summary>Returns the size that counts toward quotas, which excludes whitespace.</summary>
+    /// <summary>Returns the size of a policy document for quota purposes. Whitespace does not count.</summary>
     public static int SizeOf(string document) => document.Count(c => !char.IsWhiteSpace(c));
 
     /// <summary>URL-encodes a policy document for an IAM response.</summary>

@@ -43,7 +43,8 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
     private static QueryAction Define(string name, QueryHandler handler)
         => new(QueryService.Iam, name, handler) { Kind = IdentityKind.OidcProvider, Parameter = Arn };
 
-    // Registration does not contact the provider. A provider without a trusted CA certificate must be registered with its thumbprint.
+    // Registration does not contact the provider. If the provider's TLS certificate is not issued by a trusted CA, the request must supply
+    // a certificate thumbprint.
     private async ValueTask<QueryResponse> CreateAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var url = request.Get("Url");

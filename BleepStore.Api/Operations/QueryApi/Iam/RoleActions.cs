@@ -47,7 +47,7 @@ internal sealed class RoleActions(IMetadataStore metadata, IamPaginator pages, P
             return error;
         }
 
-        // As in AWS, CreateRole omits the description and maximum session duration.
+        // As in AWS, the CreateRole response omits the description and maximum session duration.
         var display = await ForDisplayAsync(role, cancellationToken);
         return QueryResponse.FromXml(xml =>
         {
@@ -146,7 +146,9 @@ internal sealed class RoleActions(IMetadataStore metadata, IamPaginator pages, P
     private async ValueTask<IdentityRecord> ForDisplayAsync(IdentityRecord role, CancellationToken cancellationToken)
         => role with { Document = await binding.UnbindAsync((role.Document ?? "").TrimStart(), cancellationToken) };
 
-    /// <summary>Validates the request's trust policy and binds its principals for storage.</summary>
+    /// <summary>
+    /// Validates the request's trust policy and returns its stored form, in which user and role ARNs are paired with their unique IDs.
+    /// </summary>
     private async ValueTask<string> ReadTrustPolicyAsync(QueryRequest request, string parameter, CancellationToken cancellationToken)
     {
         var document = request.GetDocument(parameter, PolicyKind.Trust, out var policy);

@@ -51,7 +51,8 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
         return await sessions.CreateAsync(request, role!, options, cancellationToken);
     }
 
-    // Both the trust policy and the caller's policies apply. Within one account, a trust policy that names the caller directly is sufficient.
+    // Normally, both the role's trust policy and the caller's policies must allow the action. If the caller is in the role's account and
+    // has no session policies, a trust policy that names the caller directly is sufficient. An explicit deny always wins.
     private async ValueTask<bool> IsAllowedAsync(QueryRequest request, IdentityRecord role, string action, CancellationToken cancellationToken)
     {
         var resource = IdentityArn.Of(role);

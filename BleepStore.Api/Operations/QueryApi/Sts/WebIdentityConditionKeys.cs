@@ -3,7 +3,10 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>Provides trust policy condition keys for a web identity. Request parameters cannot substitute for token claims.</summary>
+/// <summary>
+/// Provides trust policy condition keys for a web identity. Tags and the source identity come from the token's claims, never from request
+/// parameters.
+/// </summary>
 internal sealed class WebIdentityConditionKeys(RoleSessionOptions options, IConditionKeys request) : IConditionKeys
 {
     private const string RequestTag = "aws:requesttag/";
