@@ -16,14 +16,14 @@ internal sealed class ConsoleAddresses(BleepStoreOptions options)
     /// <summary>Records the ports that the listeners are bound to.</summary>
     public void Bind(Uri s3, Uri? admin) => (_s3Port, _adminPort) = (s3.Port, admin?.Port);
 
-    /// <summary>Returns the S3 URL for a request to the console.</summary>
+    /// <summary>Given a request to the console, returns the S3 URL that the same client should use.</summary>
     public string S3For(HttpRequest request) => options.Console.S3Url ?? WithPort(request, _s3Port);
 
-    /// <summary>Returns the console's origin for a request to S3, or null if the console is disabled.</summary>
+    /// <summary>Given a request to S3, returns the console's origin as that client sees it. Null if the console is disabled.</summary>
     public string? OriginFor(HttpRequest request)
         => !IsEnabled ? null : options.Console.Url is { } url ? new Uri(url).GetLeftPart(UriPartial.Authority) : WithPort(request, _adminPort!.Value);
 
-    /// <summary>Returns the console URL for a request to S3, or null if that client cannot reach the console.</summary>
+    /// <summary>Given a request to S3, returns the console URL for the same client. Null if that client cannot reach the console.</summary>
     public string? PageFor(HttpRequest request)
         => !IsEnabled ? null
             : options.Console.Url is { } url ? url.TrimEnd('/') + ConsolePages.Path

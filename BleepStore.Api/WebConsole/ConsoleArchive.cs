@@ -12,8 +12,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Streams multiple objects as a ZIP archive, because a page served over plain HTTP cannot stream one to disk itself. The request uses a presigned
-/// URL, and each object is read with the signer's permissions.
+/// Streams multiple objects as a ZIP archive, because a browser page served over plain HTTP cannot build an archive and stream it to disk. The
+/// request uses a presigned URL, and each object is read with the signer's permissions.
 /// </summary>
 internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler read, IMetadataStore metadata, ReaderRegistry readers)
 {
@@ -94,7 +94,7 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
             return response.Error;
         }
 
-        // The client may download slowly, so protect only this object's blobs from garbage collection.
+        // A slow download must not hold up garbage collection for the whole store, so protect only this object's blobs from now on.
         await using var content = response.Content ?? Stream.Null;
         reader.KeepOnly(response.Reads);
         var entry = archive.CreateEntry(name, CompressionLevel.Fastest);

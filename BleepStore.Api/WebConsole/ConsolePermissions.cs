@@ -12,7 +12,8 @@ namespace BleepStore.Api.WebConsole;
 
 /// <summary>
 /// Reports the caller's allowed operations and a bucket's usage, so that the console can hide unavailable actions. A caller without ListBuckets
-/// permission also gets the buckets it can list. The result is only a hint: each operation is still authorized when called.
+/// permission also gets the names of the buckets whose objects it can list. The result is only a hint: each operation is still authorized when
+/// called.
 /// </summary>
 internal sealed class ConsolePermissions(Authorizer authorizer, IMetadataStore metadata)
 {
@@ -20,7 +21,7 @@ internal sealed class ConsolePermissions(Authorizer authorizer, IMetadataStore m
 
     /// <summary>Writes the names of the allowed operations as JSON.</summary>
     /// <param name="context">The context to write the response to.</param>
-    /// <param name="request">The authenticated request. Its <c>key</c> query parameter is a sample key for object operations.</param>
+    /// <param name="request">The authenticated request. Its <c>key</c> query parameter is the object key used to evaluate object permissions.</param>
     /// <param name="bucket">The bucket to check, or null for service-level operations.</param>
     public async Task WriteAsync(HttpContext context, VerifiedRequest request, string? bucket)
     {

@@ -7,7 +7,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Accounts;
 
-/// <summary>Checks the <c>auth</c> settings against the stored credentials before startup applies them. Writes nothing.</summary>
+/// <summary>
+/// Checks the <c>auth</c> settings against the stored credentials before startup writes those settings to the store. This check is read-only.
+/// </summary>
 internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options)
 {
     /// <summary>Rejects settings that are unsafe to apply to this store.</summary>
@@ -52,7 +54,8 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
             return Encoding.UTF8.GetString(secret) != CredentialOptions.DefaultSecretKey;
         }
 
-        // A server without any auth settings would also disable the configured users of the other servers.
+        // Startup disables users that are no longer in auth.users. In a shared database, a server without auth settings would therefore disable the
+        // users that other servers configured.
         return metadata.IsShared && options.Auth.Users.IsEmpty && credential is { Active: true, Origin: CredentialOrigin.Configuration };
     }
 

@@ -5,10 +5,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Accounts;
 
-/// <summary>Moves a bucket to another account, with the object versions and multipart uploads that the previous owner has in it.</summary>
+/// <summary>Moves a bucket to another account. The previous owner's object versions and multipart uploads in that bucket move too.</summary>
 internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry readers, TimeProvider time)
 {
-    // Concurrent commands share a commit. The limit leaves capacity in the command queue for clients.
+    // Metadata commands are sent concurrently so that they are committed together. This limit leaves room in the command queue for client requests.
     private const int BatchSize = 64;
 
     private readonly StoreScanner _walk = new(metadata, readers);

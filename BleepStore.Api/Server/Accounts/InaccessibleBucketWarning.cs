@@ -4,7 +4,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Accounts;
 
-/// <summary>Logs a warning after startup for each account that owns buckets but has no active account key.</summary>
+/// <summary>
+/// Logs a warning after startup for each account that owns buckets but has no active account key (an access key of the account itself, not of one of
+/// its users).
+/// </summary>
 internal sealed partial class InaccessibleBucketWarning(IMetadataStore metadata, ReaderRegistry readers, ILogger<InaccessibleBucketWarning> logger) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -45,7 +48,7 @@ internal sealed partial class InaccessibleBucketWarning(IMetadataStore metadata,
         [LoggerMessage(
             1371,
             LogLevel.Warning,
-            "Account {Account} owns buckets, such as {Bucket}, but has no active account key. To move them to the root account, run 'bleepstore bucket reassign'")]
+            "Account {Account} owns buckets, such as {Bucket}, but has no active account key. To move the buckets to the root account, run 'bleepstore bucket reassign'")]
         public static partial void NoActiveKey(ILogger logger, string account, string bucket);
 
         [LoggerMessage(1372, LogLevel.Warning, "Failed to check bucket owners: {Reason}")]

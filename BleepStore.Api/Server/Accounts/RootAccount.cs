@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Accounts;
 
-/// <summary>The account of the root credential. Its ID is the store's first root access key and does not change when the key does.</summary>
+/// <summary>
+/// The account that the root credentials belong to. Its ID is the root access key that the store was created with. Changing the access key later does
+/// not change the ID.
+/// </summary>
 internal sealed record RootAccount(string Id)
 {
     private const int PageSize = 1000;
@@ -23,7 +26,8 @@ internal sealed record RootAccount(string Id)
             return new RootAccount(await FindImportedAccountAsync(metadata, accessKey, cancellationToken) ?? accessKey);
         }
 
-        // Earlier releases created an account for each root access key. Restoring the old key restores its account, unless that would hide buckets.
+        // Earlier releases created an account for each root access key. If an old access key is configured again, switch back to its account, but
+        // only if that account owns buckets and the current root account owns none.
         var isRestored = configured is { Active: false, IsAccountRoot: true, Origin: CredentialOrigin.Configuration }
             && !await OwnsBucketsAsync(current.AccountId)
             && await OwnsBucketsAsync(accessKey);
@@ -32,7 +36,7 @@ internal sealed record RootAccount(string Id)
         async Task<bool> OwnsBucketsAsync(string accountId) => !(await metadata.ListBucketsAsync(accountId, "", after: null, limit: 1, cancellationToken)).IsEmpty;
     }
 
-    // Importing an export without secrets creates no credentials, but each account still lists its access keys.
+    // If a metadata export has no secrets, importing it creates no credentials, but each account still lists its access keys.
     private static async Task<string?> FindImportedAccountAsync(IMetadataStore metadata, string accessKey, CancellationToken cancellationToken)
     {
         for (string? after = null; ;)

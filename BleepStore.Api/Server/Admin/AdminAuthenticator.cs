@@ -12,7 +12,10 @@ namespace BleepStore.Api.Server.Admin;
 /// <param name="Payload">How the request body must be verified.</param>
 internal sealed record AdminCaller(string Caller, PayloadMode Payload);
 
-/// <summary>Accepts the admin bearer token or a SigV4 header signed with the root credentials. Failures do not reveal a reason.</summary>
+/// <summary>
+/// Accepts a request that has the admin bearer token, or whose SigV4 Authorization header was signed with the root credentials. Failures do not
+/// reveal a reason.
+/// </summary>
 internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, BleepStoreOptions options)
 {
     private const string BearerScheme = "Bearer ";
@@ -45,7 +48,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 
     private async ValueTask<AdminCaller?> VerifyAsync(IncomingRequest request, CancellationToken cancellationToken)
     {
-        // Older curl versions omit this header. Reporting that reveals nothing about the credentials.
+        // Older curl versions omit this header. Naming the missing header reveals nothing about the credentials.
         if (!request.Headers.ContainsKey(PayloadDeclaration.HeaderName))
         {
             throw new AdminException(AdminResponse.BadRequest($"Missing required header for this request: {PayloadDeclaration.HeaderName}"));

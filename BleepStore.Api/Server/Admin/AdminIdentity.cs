@@ -62,7 +62,7 @@ internal sealed record IdentityView(
 /// <summary>Resolves the target account of an admin request.</summary>
 internal sealed class AdminAccounts(AccountDirectory accounts, RootAccount root)
 {
-    /// <summary>Resolves the <c>account</c> parameter (an ID or number) to a canonical ID. Defaults to the root account.</summary>
+    /// <summary>Resolves the <c>account</c> parameter (a canonical ID or an account number) to a canonical ID. Defaults to the root account.</summary>
     /// <exception cref="AdminException">The account does not exist.</exception>
     public async ValueTask<string> GetIdAsync(AdminRequest request, CancellationToken cancellationToken)
         => request.Query("account") is not { } account ? root.Id

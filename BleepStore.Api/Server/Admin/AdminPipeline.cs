@@ -74,7 +74,7 @@ internal sealed partial class AdminPipeline(
             };
         }
 
-        // Checks and backups are started with POST but do not change the store.
+        // Read-only mode allows fsck, scrub and backup: they are started with POST but do not change the store.
         if (readOnly.Rejects(chosen.Method) && chosen.Path is not ("/admin/fsck" or "/admin/scrub" or "/admin/backup"))
         {
             return AdminResponse.Error(ReadOnlyMode.Error.Status, ReadOnlyMode.Error.Code, ReadOnlyMode.Error.Message);

@@ -4,7 +4,7 @@ namespace BleepStore.Api.Server.Admin;
 internal delegate ValueTask<AdminResponse> AdminHandler(AdminRequest request, CancellationToken cancellationToken);
 
 /// <summary>An admin API route.</summary>
-/// <param name="Path">The path template, where <c>{}</c> matches one segment.</param>
+/// <param name="Path">The path template, where <c>{}</c> matches one path segment.</param>
 internal sealed record AdminRoute(string Method, string Path, AdminHandler Handler)
 {
     /// <summary>Matches a path against the template. <paramref name="argument"/> receives the route parameter, still percent-encoded.</summary>

@@ -110,7 +110,8 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
             hasMore = positions.Length == MaxPageSize;
         }
 
-        // Rewind after the loop, or events that fail again could be resent repeatedly by this request.
+        // Rewind delivery only after the loop. Otherwise, a resent event could fail again, return to the dead-letter list, and be resent again by
+        // this loop.
         delivery.Rewind();
         return AdminResponse.Ok(new TakenView(taken));
     }
@@ -128,7 +129,7 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
     /// <param name="Pending">The number of events awaiting delivery.</param>
     /// <param name="DeadLetters">The number of dead-lettered events.</param>
     /// <param name="OldestAt">The time of the oldest pending event.</param>
-    /// <param name="IsFull">True while writes that generate events are rejected.</param>
+    /// <param name="IsFull">True while the event queue is full and the server rejects writes that generate events.</param>
     /// <param name="Targets">Per-target counts since startup.</param>
     internal sealed record EventsView(long Pending, long DeadLetters, DateTimeOffset? OldestAt, bool IsFull, ImmutableArray<TargetView> Targets);
 

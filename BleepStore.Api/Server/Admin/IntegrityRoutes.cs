@@ -3,7 +3,10 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>The <c>/admin/scrub</c> and <c>/admin/fsck</c> routes. POST starts a check, GET returns its status, and DELETE stops it.</summary>
+/// <summary>
+/// The <c>/admin/scrub</c> and <c>/admin/fsck</c> routes. Scrub verifies all object data, and fsck checks metadata and object data for consistency.
+/// POST starts a check, GET returns its status, and DELETE stops it.
+/// </summary>
 internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions options) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>

@@ -32,13 +32,13 @@ internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges
 
     /// <summary>One series.</summary>
     /// <param name="Labels">Labels in Prometheus syntax, such as <c>method="GET",status="200"</c>.</param>
-    /// <param name="Value">The value or histogram sum, or null if it is not finite.</param>
+    /// <param name="Value">The value of the series; for a histogram, the sum of its measurements. Null if the value is not finite.</param>
     internal sealed record SeriesView(string Labels, double? Value)
     {
         /// <summary>Upper bounds of a histogram.</summary>
         public double[]? Bounds { get; init; }
 
-        /// <summary>The count per bucket. The last entry is the overflow bucket.</summary>
+        /// <summary>The count per histogram bucket. The last entry counts values above the highest bound.</summary>
         public long[]? Counts { get; init; }
     }
 }

@@ -3,7 +3,7 @@ using BleepStore.Api.Server.RootKeys;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Routes under <c>/admin/root-key</c> that identify and rotate the root key.</summary>
+/// <summary>Routes under <c>/admin/root-key</c> that identify and rotate the root key, which encrypts stored secrets.</summary>
 internal sealed class RootKeyRoutes(RootKey rootKey, RootKeyRotation rotation) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>

@@ -8,7 +8,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Storage ownership (<c>/admin/storage</c>) and orphaned blobs (<c>/admin/orphans</c>).</summary>
+/// <summary>
+/// Routes that show or change which metadata database owns the storage (<c>/admin/storage</c>), and that list or delete blobs that the metadata does
+/// not reference (<c>/admin/orphans</c>).
+/// </summary>
 internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
@@ -34,7 +37,8 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
 
     private async ValueTask<AdminResponse> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        // An unmounted disk also causes a mismatch. Claiming its empty mount point would invalidate the real disk's ownership token.
+        // Check the storage first, because an unmounted disk also looks like an ownership mismatch. Claiming the empty mount point would invalidate
+        // the ownership token stored on the real disk.
         await storage.CheckHealthAsync(cancellationToken);
         return await ownership.ClaimAsync(cancellationToken)
             ? AdminResponse.Ok(OwnershipView.Of(options, ownership))

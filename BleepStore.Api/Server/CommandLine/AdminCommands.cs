@@ -5,7 +5,7 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>The <c>user</c>, <c>group</c>, <c>key</c> and <c>events</c> commands. Each calls the admin API and prints its JSON response.</summary>
+/// <summary>The <c>user</c>, <c>group</c>, <c>key</c> and <c>events</c> commands. Each calls the admin API and prints the JSON response.</summary>
 internal sealed class AdminCommands(CommandBuilder cli)
 {
     private readonly Option<string?> _account = new("--account") { Description = "Account ID or number (default: the root account)", HelpName = "ID" };
@@ -21,7 +21,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
         return new Command("user", "Manage IAM users on a running server.")
         {
             Request("list", "List the users in an account.", HttpMethods.Get, _ => "/admin/users?limit=1000"),
-            Request("create", "Create a user. A new user has no permissions until a policy grants them.", HttpMethods.Post, _ => "/admin/users",
+            Request("create", "Create a user. A new user has no permissions by default; grant permissions with a policy.", HttpMethods.Post, _ => "/admin/users",
                 parsed => NewIdentityJson(parsed.GetValue(name)!, parsed.GetValue(path) ?? "/"), name, path),
             Request("show", "Show a user.", HttpMethods.Get, parsed => $"/admin/users/{Escape(parsed, name)}", null, name),
             Request("delete", "Delete a user.", HttpMethods.Delete,
@@ -91,7 +91,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
 
     private Command Events()
     {
-        var letter = new Argument<string?>("LETTER") { Description = "Dead letter ID, as listed by events dead-letters (default: all)", Arity = ArgumentArity.ZeroOrOne };
+        var letter = new Argument<string?>("LETTER") { Description = "Dead letter ID, as listed by 'bleepstore events dead-letters' (default: all)", Arity = ArgumentArity.ZeroOrOne };
         var bucket = Required("BUCKET", "Bucket name");
         var since = new Option<string?>("--since") { Description = "Only objects written since this time, such as 2026-01-31T12:00:00Z", HelpName = "TIME" };
         var prefix = new Option<string?>("--prefix") { Description = "Only keys with this prefix", HelpName = "PREFIX" };
@@ -103,7 +103,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
                 parsed => $"/admin/events/replay?bucket={Escape(parsed, bucket)}&prefix={Uri.EscapeDataString(parsed.GetValue(prefix) ?? "")}"
                     + (parsed.GetValue(since) is { } time ? "&since=" + Uri.EscapeDataString(time) : ""),
                 null, bucket, since, prefix),
-            Request("dead-letters", "List events that could not be delivered.", HttpMethods.Get, _ => "/admin/events/dead-letters?limit=1000"),
+            Request("dead-letters", "List dead letters: events that could not be delivered.", HttpMethods.Get, _ => "/admin/events/dead-letters?limit=1000"),
             Request("redrive", "Retry delivery of dead letters.", HttpMethods.Post, parsed => "/admin/events/dead-letters/resend?" + Selection(parsed), null, letter),
             Request("drop", "Permanently delete dead letters.", HttpMethods.Delete, parsed => "/admin/events/dead-letters?" + Selection(parsed), null, letter),
         };

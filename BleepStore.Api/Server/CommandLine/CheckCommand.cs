@@ -41,7 +41,7 @@ internal static class CheckCommand
             : ExitCodes.Success;
     }
 
-    /// <summary>Returns the decryption keys, or null if the root key is unavailable.</summary>
+    /// <summary>Returns the keys that decrypt objects. Null if the root key, which encrypts the stored keys, is unavailable.</summary>
     private static ObjectKeys? FindKeys(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, IMetadataStore metadata)
     {
         try

@@ -6,7 +6,7 @@ namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>The parsed arguments of <c>fsck</c> or <c>scrub</c>.</summary>
 /// <param name="File">The configuration file, or null for the default.</param>
-/// <param name="Flags">Configuration overrides from flags, keyed by path.</param>
+/// <param name="Flags">Configuration overrides from flags, keyed by setting path, such as <c>data</c>.</param>
 /// <param name="IsJson">Whether to print JSON Lines.</param>
 /// <param name="MayRepair">Whether to apply repairs that cannot lose data.</param>
 /// <param name="IsDeep">Whether fsck reads all object data.</param>
@@ -23,7 +23,7 @@ internal sealed class CheckOptions
 
     private readonly Option<bool> _repair = new("--repair")
     {
-        Description = "Repair bucket counters and missing owner rows; never deletes data",
+        Description = "Correct bucket counters and recreate missing owner rows, which link each blob to its object or part; never deletes data",
     };
 
     private readonly Option<bool> _deep = new("--deep") { Description = "Read each blob in full instead of only its header and first and last bytes" };
@@ -32,7 +32,7 @@ internal sealed class CheckOptions
 
     private readonly Option<bool> _checksums = new("--checksums")
     {
-        Description = "Also verify each object's MD5 and S3 checksum, which detects swapped blobs",
+        Description = "Also verify each object's MD5 and S3 checksum, which detects intact data that belongs to another object",
     };
 
     public IEnumerable<Option> FsckOptions => [.. _common.All, _repair, _deep, _json];

@@ -4,8 +4,8 @@ using BleepStore.Api.Maintenance.Integrity;
 namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>
-/// Prints a check's findings and summary to standard output and its progress to standard error: as a bar on a terminal, or periodic lines otherwise.
-/// In JSON mode, everything goes to standard output.
+/// Prints the findings and summary of a check, such as fsck, to standard output. Progress goes to standard error, as a bar on a terminal and as
+/// periodic lines otherwise. In JSON mode, everything goes to standard output.
 /// </summary>
 internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJson)
 {
@@ -50,7 +50,7 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
         WriteLine($"{run.Name}: {tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read{end}: {verdict}{repaired}{orphans}");
     }
 
-    /// <summary>Prints the name of the snapshot being created or restored.</summary>
+    /// <summary>Prints the name of the backup snapshot being created or restored.</summary>
     public void ShowSnapshot(string name, string target)
         => WriteLine(_isJson ? CheckJson.SnapshotLine(name, target) : $"snapshot {name} in {target}");
 

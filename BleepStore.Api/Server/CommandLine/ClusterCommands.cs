@@ -13,7 +13,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 
     private readonly Option<bool> _force = new("--force") { Description = "Do not wait for the remaining nodes to replicate all object data" };
     private readonly Argument<string> _node = new("NODE") { Description = "Node ID or address" };
-    private readonly Argument<string> _address = new("ADDRESS") { Description = "Peer address of the new node, such as 10.0.0.4:9100" };
+    private readonly Argument<string> _address = new("ADDRESS") { Description = "Address at which other nodes reach the new node, such as 10.0.0.4:9100" };
 
     public Command Create() => new("cluster", "Manage cluster nodes.")
     {
@@ -73,7 +73,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         }
     }
 
-    // A new member counts toward the quorum before it starts, so a failed node must be removed first.
+    // Remove the old node first. A new node counts as a member before it starts, so adding it while a failed node is still a member could leave the
+    // cluster without a quorum.
     private async Task<string> ReplaceAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
         await RemoveAsync(client, parsed, cancellationToken);

@@ -10,7 +10,7 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>Parses the <c>bleepstore</c> command line and runs the selected command.</summary>
 internal static class CommandLineApp
 {
-    // The project file passes this as the first argument of dotnet run.
+    // Under dotnet run, the project file passes this option first. Its value is the repository root.
     private const string CheckoutOption = "--checkout";
 
     /// <summary>Runs the command and returns its exit code.</summary>
@@ -40,7 +40,7 @@ internal static class CommandLineApp
         });
     }
 
-    // Report only the first error, because the value of a mistyped option would appear as a second one.
+    // Report only the first error, because the value of a mistyped option would appear as a second error.
     private static string FormatParseError(ParseResult parsed)
     {
         if (parsed.CommandResult.Command is { Action: null, Subcommands.Count: > 0 } group)

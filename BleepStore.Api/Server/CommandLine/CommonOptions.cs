@@ -14,7 +14,7 @@ internal sealed class CommonOptions
 
     private readonly Option<string?> _data = new("--data")
     {
-        Description = "Data directory for metadata and objects (default: ./data)",
+        Description = "Data directory for metadata and objects (setting: data; default: ./data)",
         HelpName = "DIR",
     };
 
@@ -47,7 +47,7 @@ internal sealed class CommonOptions
     /// <summary>Returns the configuration file, or null for the default.</summary>
     public string? GetConfigFile(ParseResult parsed) => parsed.GetValue(_config);
 
-    /// <summary>Returns the configuration overrides from flags, keyed by path.</summary>
+    /// <summary>Returns the configuration overrides from flags, keyed by setting path, such as <c>data</c>.</summary>
     public Dictionary<string, SourcedValue> GetOverrides(ParseResult parsed)
     {
         var flags = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);

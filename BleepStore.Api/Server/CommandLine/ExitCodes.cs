@@ -15,10 +15,13 @@ internal static class ExitCodes
     /// <summary>A listen address cannot be bound, usually because it is in use.</summary>
     public const int AddressUnavailable = 3;
 
-    /// <summary>The store is in use, mismatched, corrupt, in a newer format, or missing its WAL or root key.</summary>
+    /// <summary>
+    /// The store cannot be opened. It may be in use, corrupt or in a newer format. Its metadata and storage may not belong together. Its WAL or its
+    /// root key (which encrypts stored secrets) may be missing.
+    /// </summary>
     public const int StoreUnavailable = 4;
 
-    /// <summary>A check found unrepaired corruption or unreadable metadata.</summary>
+    /// <summary>A check, such as fsck or scrub, found unrepaired corruption or unreadable metadata.</summary>
     public const int DamageFound = 5;
 
     /// <summary>A write could not be made durable. The process must restart to recover the on-disk state.</summary>
@@ -34,7 +37,7 @@ internal static class ExitCodes
           1   unexpected error, or the server rejected the request
           2   invalid command line or configuration
           3   cannot bind a listen address
-          4   cannot open the store (in use, mismatched, corrupt, newer format, or missing WAL or root key)
+          4   cannot open the store (in use, corrupt, newer format, metadata and storage do not match, WAL missing, or root key missing)
           5   a check, backup or restore found corruption
           74  a write could not be made durable; restart the server
           130 a check, backup or restore was interrupted

@@ -14,13 +14,13 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>The <c>meta import</c> command, which loads a metadata export into the configured engine.</summary>
 internal sealed class MetaImportCommand(CommandBuilder cli)
 {
-    // Long enough for three heartbeats.
+    // Long enough for a running server to write three heartbeats to the database.
     private const int HeartbeatWaitSeconds = 10;
 
     private readonly Argument<string> _file = new("FILE") { Description = "The export to read" };
     private readonly Option<bool> _merge = new("--merge") { Description = "Add missing entries and keep existing ones (default)" };
-    private readonly Option<bool> _replace = new("--replace") { Description = "Also update existing entries and remove those deleted in the source. Newer objects and object locks are kept" };
-    private readonly Option<bool> _skipMissing = new("--skip-missing") { Description = "Leave out objects whose data is missing instead of failing" };
+    private readonly Option<bool> _replace = new("--replace") { Description = "Also update existing entries and remove those deleted in the source. Object locks and newer objects are kept" };
+    private readonly Option<bool> _skipMissing = new("--skip-missing") { Description = "If an object's data is missing, skip the object instead of failing" };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Validate the export and report the changes without making them" };
 
     public Command Create() => cli.CreateConfigured(
@@ -119,7 +119,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         return ExitCodes.Success;
     }
 
-    // A dry run must not create the store, so it plans against an empty one in memory.
+    // A dry run must not create the store, so if none exists, the import is planned against an empty in-memory store.
     private static async Task<IMetadataStore> OpenMetadataAsync(MetadataOptions options, HostEnvironmentValues environment, bool isDryRun, CancellationToken cancellationToken)
     {
         if (isDryRun && options.IsOnDisk && !Path.Exists(options.Location))
@@ -137,7 +137,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
     }
 
-    // A killed server leaves its row behind, so only an advancing heartbeat proves that one is running.
+    // A killed server stays in the database's server list, so only an advancing heartbeat proves that a server is running.
     private static async Task RequireNoServersAsync(IMetadataStore metadata, TimeProvider time, CancellationToken cancellationToken)
     {
         var before = (await metadata.ListServersAsync(cancellationToken)).Servers.Select(server => (server.Boot, server.Beat)).ToHashSet();
@@ -151,7 +151,10 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
     }
 
-    /// <summary>Opens the exported store's storage read-only. Warns and returns null if it is unavailable, as when the data is copied after the metadata.</summary>
+    /// <summary>
+    /// Opens the exported store's storage read-only. Warns and returns null if the storage is unavailable, for example because the object data has
+    /// not been copied yet.
+    /// </summary>
     private async Task<IObjectStorage?> TryOpenStorageAsync(BleepStoreOptions options, string storeId, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var reason = "The configured storage does not hold the exported store's data.";

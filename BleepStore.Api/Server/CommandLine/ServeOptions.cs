@@ -7,15 +7,17 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <param name="File">The configuration file, or null for the default.</param>
 /// <param name="ReadyFile">An optional file that receives the bound URLs once the server is ready.</param>
 /// <param name="Environment">Environment variables by name.</param>
-/// <param name="Flags">Configuration overrides from flags, keyed by path.</param>
+/// <param name="Flags">Configuration overrides from flags, keyed by setting path, such as <c>server:port</c>.</param>
 internal sealed record ServeArguments(
     string? File, string? ReadyFile, IReadOnlyDictionary<string, string> Environment, IReadOnlyDictionary<string, SourcedValue> Flags);
 
-/// <summary>The options of <c>serve</c>. Configuration overrides stay strings so that they are validated like any other source.</summary>
+/// <summary>
+/// The options of <c>serve</c>. Configuration overrides stay strings so that they are validated like values from the configuration file.
+/// </summary>
 internal sealed class ServeOptions
 {
     private readonly CommonOptions _common = new();
-    private readonly Option<bool> _readOnly = new("--read-only") { Description = "Serve an existing store without changing it (server.read_only)" };
+    private readonly Option<bool> _readOnly = new("--read-only") { Description = "Serve an existing store without changing it (setting: server.read_only)" };
 
     private readonly Option<string?> _readyFile = new("--ready-file")
     {
@@ -25,19 +27,19 @@ internal sealed class ServeOptions
 
     private readonly (Option<string?> Option, string Path)[] _keys =
     [
-        (new("--host") { Description = "S3 listen address (server.host, default 127.0.0.1)", HelpName = "HOST" }, "server:host"),
+        (new("--host") { Description = "S3 listen address (setting: server.host; default: 127.0.0.1)", HelpName = "HOST" }, "server:host"),
         (new("--port")
-            { Description = "S3 port, or 0 for any free port (server.port, default 9000)", HelpName = "PORT" },
+            { Description = "S3 port, or 0 for any free port (setting: server.port; default: 9000)", HelpName = "PORT" },
             "server:port"),
         (new("--log-level")
-            { Description = "trace, debug, info, warn, error or none (logging.level, default info)", HelpName = "LEVEL" },
+            { Description = "trace, debug, info, warn, error or none (setting: logging.level; default: info)", HelpName = "LEVEL" },
             "logging:level"),
-        (new("--log-format") { Description = "text or json (logging.format, default text)", HelpName = "FORMAT" }, "logging:format"),
+        (new("--log-format") { Description = "text or json (setting: logging.format; default: text)", HelpName = "FORMAT" }, "logging:format"),
         (new("--shutdown-timeout")
-            { Description = "Time to wait for in-flight requests on shutdown (server.shutdown_timeout, default 30s)", HelpName = "TIME" },
+            { Description = "Time to wait for in-flight requests on shutdown (setting: server.shutdown_timeout; default: 30s)", HelpName = "TIME" },
             "server:shutdown_timeout"),
         (new("--max-object-size")
-            { Description = "Maximum size of a single PUT or part (server.max_object_size, default 5GiB)", HelpName = "BYTES" },
+            { Description = "Maximum size of a single PUT or part (setting: server.max_object_size; default: 5GiB)", HelpName = "BYTES" },
             "server:max_object_size"),
     ];
 

@@ -27,7 +27,10 @@ internal static class ServerConnection
     public static Uri GetLocalUrl(string host, int port, bool isTls)
         => new UriBuilder(isTls ? "https" : "http", host is "*" or "0.0.0.0" or "::" or "[::]" ? "127.0.0.1" : host, port).Uri;
 
-    /// <summary>Creates a handler that also trusts the server's configured certificate, which is rarely valid for a loopback address.</summary>
+    /// <summary>
+    /// Creates a handler that also trusts the server's configured certificate. Commands usually connect to a loopback address, which that certificate
+    /// rarely covers.
+    /// </summary>
     public static HttpMessageHandler CreateHandler(ServerOptions server)
     {
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false };

@@ -42,10 +42,10 @@ internal sealed record BleepStoreOptions
 
     public required ConsoleOptions Console { get; init; }
 
-    /// <summary>The effective value and source of every key, for <c>/admin/config</c>.</summary>
+    /// <summary>The effective value and source of every setting, for <c>/admin/config</c>.</summary>
     public ImmutableArray<EffectiveSetting> Effective { get; init; } = [];
 
-    /// <summary>Warnings about settings that have no effect. They never include values.</summary>
+    /// <summary>Warnings about settings that have no effect. A warning never includes the setting's value.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
     public string RootKeyPath => Encryption.RootKeyFile

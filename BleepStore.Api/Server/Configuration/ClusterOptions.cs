@@ -18,7 +18,7 @@ internal static class ClusterOptions
     {
         if (!settings.Read("cluster.enabled", false, SettingTypes.Flag))
         {
-            // Ignore the other cluster keys so that standalone servers can share the file.
+            // Ignore the other cluster settings so that a standalone server can use the same configuration file as a cluster node.
             settings.IgnoreSection("cluster");
             return null;
         }

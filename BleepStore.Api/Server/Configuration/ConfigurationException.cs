@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Reports invalid configuration. Each line gives the key, its source and the allowed values.</summary>
+/// <summary>Reports invalid configuration. Each line gives the setting, where it was set, and the allowed values.</summary>
 internal sealed class ConfigurationException(ImmutableArray<string> lines) : Exception(string.Join('\n', lines))
 {
     public ConfigurationException(string line)

@@ -3,18 +3,18 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
-/// Loads the configuration. In order of precedence: flags, <c>BLEEPSTORE__</c> environment variables, the YAML file, <c>ASPNETCORE_URLS</c> and
-/// <c>HTTP_PORTS</c>, and defaults.
+/// Loads the configuration. From highest to lowest precedence, the sources are flags, <c>BLEEPSTORE__</c> environment variables, the YAML file, the
+/// ASP.NET Core address variables (<c>ASPNETCORE_URLS</c>, <c>HTTP_PORTS</c>), and defaults.
 /// </summary>
 internal static class ConfigurationLoader
 {
-    /// <summary>The file loaded from the working directory, if present, when none is specified.</summary>
+    /// <summary>The file to look for in the working directory when no configuration file is specified.</summary>
     public const string DefaultFile = "bleepstore.yaml";
 
     /// <summary>Loads and validates the options from all sources.</summary>
     /// <param name="file">The configuration file, or null for <see cref="DefaultFile"/>.</param>
     /// <param name="environment">Environment variables by name.</param>
-    /// <param name="flags">Command-line overrides, keyed by path.</param>
+    /// <param name="flags">Command-line overrides, keyed by setting path, such as <c>server:port</c>.</param>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     public static BleepStoreOptions Load(
         string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, SourcedValue> flags)
@@ -39,7 +39,7 @@ internal static class ConfigurationLoader
     }
 
     /// <summary>Loads options from the given values only, ignoring files and environment variables.</summary>
-    /// <param name="values">Values by path.</param>
+    /// <param name="values">Values keyed by setting path.</param>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     public static BleepStoreOptions Load(IReadOnlyDictionary<string, SourcedValue> values)
     {
@@ -71,7 +71,7 @@ internal static class ConfigurationLoader
         };
         if (cluster is not null)
         {
-            // Packs are disabled in a cluster because a pack offset is valid on only one node.
+            // Packs (files that hold many small blobs) are disabled in a cluster, because a blob's offset in a pack is valid on only one node.
             options = options with { Storage = options.Storage with { LocalPackThreshold = 0 } };
         }
 

@@ -2,7 +2,7 @@ using BleepStore.Api.Rules.Encryption;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Validates constraints that involve more than one key.</summary>
+/// <summary>Validates constraints that involve more than one setting.</summary>
 internal static class ConfigurationValidator
 {
     public static void Check(BleepStoreOptions options, SettingReader settings)

@@ -12,10 +12,10 @@ internal sealed record ConsoleOptions
     /// <summary>When false, the admin listener serves only the admin API.</summary>
     public required bool IsEnabled { get; init; }
 
-    /// <summary>The console's public URL, without a trailing slash, if it differs from the admin listener.</summary>
+    /// <summary>The console's public URL, without a trailing slash. Null to use the admin listener's address.</summary>
     public required string? Url { get; init; }
 
-    /// <summary>The public S3 URL, without a trailing slash, if it differs from the S3 listener.</summary>
+    /// <summary>The public S3 URL, without a trailing slash. Null to use the S3 listener's address.</summary>
     public required string? S3Url { get; init; }
 
     public static ConsoleOptions Read(SettingReader settings) => new()

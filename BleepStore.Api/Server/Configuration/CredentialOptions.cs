@@ -62,7 +62,9 @@ internal sealed record UserOptions
 
     public required string? Email { get; init; }
 
-    /// <summary>The account that the user belongs to, or null for a separate account. A user has no permissions until a policy grants them.</summary>
+    /// <summary>
+    /// The account that the user belongs to, or null if this entry defines an account. A user has only the permissions that policies grant.
+    /// </summary>
     public required string? Account { get; init; }
 
     /// <summary>The user's JSON policy documents, specified inline or loaded from files.</summary>

@@ -1,11 +1,12 @@
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
-/// Resolves paths under the data directory (the <c>data</c> key), such as <c>metadata.db</c> and <c>objects</c>. Each has its own override key.
+/// Resolves paths such as <c>metadata.db</c> and <c>objects</c> under the data directory (the <c>data</c> setting). Each path also has a setting of
+/// its own.
 /// </summary>
 internal sealed class DataDirectory
 {
-    /// <summary>The environment variable that holds the repository root when started by <c>dotnet run</c>.</summary>
+    /// <summary>The environment variable that holds the repository root when the server is started by <c>dotnet run</c>.</summary>
     public const string CheckoutVariable = "BLEEPSTORE_CHECKOUT";
 
     private const string Key = "data";
@@ -76,8 +77,8 @@ internal sealed class DataDirectory
     }
 
     /// <summary>
-    /// Falls back to an existing store under the project directory, which <c>dotnet run</c> may have used as its working directory. Creating an empty
-    /// store instead would look like data loss.
+    /// Resolves a store path. If no store exists there, falls back to a store under the project directory, where an earlier <c>dotnet run</c> may
+    /// have created it. Creating an empty store instead would look like data loss.
     /// </summary>
     private static (string Path, string? Notice) Locate(string checkout, string path, string start, Func<string, bool> exists)
     {

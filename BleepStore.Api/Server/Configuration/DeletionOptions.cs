@@ -2,12 +2,13 @@ using BleepStore.Api.Maintenance.Background;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Reads the <c>storage</c> keys that delay deletion.</summary>
+/// <summary>Reads the <c>storage</c> settings that delay the deletion of blobs.</summary>
 internal static class DeletionOptions
 {
     public static DeletionSettings Read(SettingReader settings, BleepStoreOptions options)
     {
-        // In these deployments the metadata can go back in time without the storage, through failover or point-in-time recovery.
+        // With an external database or cloud storage, a failover or point-in-time recovery can roll back the metadata but not the storage. The grace
+        // period keeps recently deleted blobs, which the older metadata still references.
         var hasExternalDatabase = options is { Cluster: null, Metadata: { IsOnDisk: false, Engine: not MetadataEngine.Memory } };
         var needsGrace = (hasExternalDatabase || options.Storage.IsRemote)
             && options is { Metadata.Engine: not MetadataEngine.Memory, Storage.Backend: not StorageBackend.Memory };

@@ -10,7 +10,7 @@ internal static class EnvironmentSettings
 
     private static readonly string[] PortVariables = ["ASPNETCORE_HTTP_PORTS", "HTTP_PORTS"];
 
-    /// <summary>Every <c>BLEEPSTORE__</c> variable that is not empty, by path.</summary>
+    /// <summary>Returns every non-empty <c>BLEEPSTORE__</c> variable, keyed by setting path, such as <c>server:port</c>.</summary>
     public static IReadOnlyDictionary<string, SourcedValue> Read(IReadOnlyDictionary<string, string> environment)
     {
         var values = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
@@ -25,7 +25,10 @@ internal static class EnvironmentSettings
         return values;
     }
 
-    /// <summary>Reads the host and port from <c>ASPNETCORE_URLS</c>, falling back to <c>HTTP_PORTS</c> on all interfaces.</summary>
+    /// <summary>
+    /// Reads the host and port from <c>ASPNETCORE_URLS</c>. If it is not set, <c>HTTP_PORTS</c> supplies the port and the server listens on all
+    /// interfaces.
+    /// </summary>
     public static IReadOnlyDictionary<string, SourcedValue> ReadAddresses(IReadOnlyDictionary<string, string> environment)
     {
         var values = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);

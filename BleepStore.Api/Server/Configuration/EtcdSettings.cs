@@ -12,7 +12,7 @@ internal static class EtcdSettings
     private static readonly SettingType<string> Url = SettingTypes.TextWhere(IsUrl, "a URL such as http://10.0.0.1:2379");
 
     /// <summary>Returns null if the section lists no endpoints.</summary>
-    /// <param name="prefix">The default key prefix.</param>
+    /// <param name="prefix">The default prefix for etcd keys.</param>
     public static EtcdOptions? Read(SettingReader settings, string section, string prefix)
     {
         ImmutableArray<Uri> endpoints = [.. settings.ReadList(section + ".endpoints", Url).Where(IsUrl).Select(static text => new Uri(text))];

@@ -3,7 +3,10 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>A configuration provider that tracks the source of each value for error messages.</summary>
 internal interface ISettingOrigin
 {
-    /// <summary>Returns the source of a colon-separated path, such as <c>bleepstore.yaml:3</c> or <c>--port</c>.</summary>
+    /// <summary>
+    /// Returns where a setting was specified, such as <c>bleepstore.yaml:3</c> or <c>--port</c>. The setting's path is colon-separated, as in
+    /// <c>server:port</c>.
+    /// </summary>
     string OriginOf(string path);
 
     /// <summary>Paths that appear without a value. They are still checked for misspellings.</summary>

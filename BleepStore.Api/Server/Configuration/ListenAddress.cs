@@ -16,7 +16,7 @@ internal static class ListenAddress
         _ => Dns.GetHostAddresses(host),
     };
 
-    /// <summary>Returns true if the host resolves only to loopback addresses, and false if it cannot be resolved.</summary>
+    /// <summary>Returns true if the host resolves only to loopback addresses. A host that cannot be resolved does not count as loopback.</summary>
     public static bool IsLoopback(string host)
     {
         try

@@ -38,7 +38,7 @@ internal sealed record MetadataOptions
     /// <summary>Whether the engine stores metadata on a local disk.</summary>
     public bool IsOnDisk => Engine is MetadataEngine.Sqlite or MetadataEngine.Local;
 
-    /// <summary>The local metadata directory, or null for other engines.</summary>
+    /// <summary>The metadata directory of the <c>sqlite</c> or <c>local</c> engine. Null for other engines.</summary>
     public string? Directory => Engine switch
     {
         MetadataEngine.Sqlite => Path.GetDirectoryName(Path.GetFullPath(SqlitePath)),
@@ -81,7 +81,7 @@ internal sealed record MetadataOptions
         // Ignored, for compatibility with other implementations' configuration files.
         settings.IgnoreSection("metadata.raft");
 
-        // Ignored: the journal is always compacted at startup.
+        // Ignored: the "local" engine always compacts its journal at startup.
         settings.IgnoreKey("metadata.local.compact_on_startup");
         return new MetadataOptions
         {

@@ -37,7 +37,7 @@ internal static class NetworkAddress
         return true;
     }
 
-    /// <summary>Normalizes an address for comparison by unmapping IPv4 and removing the IPv6 scope ID.</summary>
+    /// <summary>Normalizes an address for comparison by converting an IPv4-mapped address to IPv4 or removing the IPv6 scope ID.</summary>
     public static IPAddress Normalize(IPAddress address)
         => address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
             : address.AddressFamily == AddressFamily.InterNetworkV6 && address.ScopeId != 0 ? new IPAddress(address.GetAddressBytes())

@@ -9,7 +9,7 @@ internal sealed record LimitsOptions
     /// <summary>The idle time after which a multipart upload is aborted. Zero disables expiry.</summary>
     public required TimeSpan UploadLease { get; init; }
 
-    /// <summary>The maximum number of S3 connections across all addresses. Zero applies only the system limit.</summary>
+    /// <summary>The maximum number of S3 connections across all listen addresses. If zero, only the open file limit restricts connections.</summary>
     public required int MaxConnections { get; init; }
 
     public static LimitsOptions Read(SettingReader settings) => new()

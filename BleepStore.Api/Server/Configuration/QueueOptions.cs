@@ -10,7 +10,7 @@ internal static class QueueOptions
     /// <summary>The name of the target that receives all events.</summary>
     private const string GlobalTargetName = "queue";
 
-    /// <summary>Consumer-only keys, which are ignored so that consumers can share the server's configuration file.</summary>
+    /// <summary>Settings that only event consumers use. The server ignores them, so both can use the same configuration file.</summary>
     private static readonly string[] ConsumerKeys =
         ["consumer_group", "consumer_name", "block_timeout_ms", "batch_size", "prefetch_count", "partitions", "replication_factor", "auto_commit"];
 
@@ -31,7 +31,7 @@ internal static class QueueOptions
 
         if (targets.Count == 0)
         {
-            // Ignore the other queue keys when no target is configured.
+            // Ignore the other queue settings when no target is configured.
             settings.IgnoreSection("queue");
             return DeliverySettings.None;
         }

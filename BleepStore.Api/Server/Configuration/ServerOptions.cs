@@ -43,10 +43,10 @@ internal sealed record ServerOptions
     /// <summary>PEM file with the certificate's private key.</summary>
     public required string? TlsKey { get; init; }
 
-    /// <summary>How long to wait for in-flight requests after the drain delay.</summary>
+    /// <summary>How long shutdown waits for in-flight requests once <see cref="DrainDelay"/> has passed.</summary>
     public required TimeSpan ShutdownTimeout { get; init; }
 
-    /// <summary>How long the server keeps accepting requests after it reports not ready.</summary>
+    /// <summary>During shutdown, how long the server keeps accepting requests after its readiness probe starts failing.</summary>
     public required TimeSpan DrainDelay { get; init; }
 
     /// <summary>True to reject writes and run no background work.</summary>

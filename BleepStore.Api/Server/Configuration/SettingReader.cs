@@ -154,7 +154,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                 && !_known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal)));
     }
 
-    // Entry keys become known only when an entry is read, so for a misspelled list only the list name can be suggested.
+    // The keys inside a list entry become known only when an entry is read. If the list's name is misspelled, no entry was read, so only the list
+    // name can be suggested.
     private string Suggestion(string pattern)
     {
         var list = ListOf(pattern);

@@ -82,7 +82,7 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
 
 /// <summary>The <c>metadata.etcd</c> section.</summary>
 /// <param name="External">The external etcd connection, if configured.</param>
-/// <param name="Cluster">The BleepStore cluster that manages the metadata instead, if enabled.</param>
+/// <param name="Cluster">The cluster settings, if clustering is enabled. The cluster then manages the metadata.</param>
 internal sealed record EtcdMetadataOptions(EtcdOptions? External, ClusterSettings? Cluster)
 {
     public static EtcdMetadataOptions Read(SettingReader settings, bool isUsed, ClusterSettings? cluster)

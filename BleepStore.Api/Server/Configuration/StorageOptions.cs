@@ -19,7 +19,7 @@ internal sealed record StorageOptions
 {
     private const long DefaultInlineThreshold = 4 << 10;
 
-    // Above this size, an inline body costs more than a blob on every engine.
+    // Above this size, storing an object body inline (in the metadata database) costs more than storing it as a blob, on every engine.
     private const long MaxInlineThreshold = 32 << 10;
 
     public required StorageBackend Backend { get; init; }
@@ -27,16 +27,16 @@ internal sealed record StorageOptions
     /// <summary>The root directory of the <c>local</c> backend.</summary>
     public required string LocalRoot { get; init; }
 
-    /// <summary>The maximum size in bytes of a blob stored in a pack. Zero disables packs.</summary>
+    /// <summary>The maximum size in bytes of a blob stored in a pack (a file that holds many small blobs). Zero disables packs.</summary>
     public required long LocalPackThreshold { get; init; }
 
     /// <summary>The capacity of the <c>memory</c> backend in bytes, or null for unlimited.</summary>
     public required long? MemoryMaxSize { get; init; }
 
-    /// <summary>Writes are rejected below this many free bytes. Defaults to the larger of 1 GiB and 2%.</summary>
+    /// <summary>Writes are rejected below this many free bytes. Defaults to the larger of 1 GiB and 2% of the file system.</summary>
     public required long? MinFree { get; init; }
 
-    /// <summary>The maximum size in bytes of a body stored inline in the metadata, subject to the engine's limit.</summary>
+    /// <summary>The maximum size in bytes of a body stored inline in the metadata. The metadata engine may impose a lower limit.</summary>
     public required long InlineThreshold { get; init; }
 
     /// <summary>The database path of the <c>sqlite</c> backend.</summary>
@@ -48,10 +48,10 @@ internal sealed record StorageOptions
 
     public required GcpStorageOptions Gcp { get; init; }
 
-    /// <summary>True if a storage provider holds the blobs.</summary>
+    /// <summary>True if a cloud provider holds the blobs.</summary>
     public bool IsRemote => Backend is StorageBackend.Aws or StorageBackend.Azure or StorageBackend.Gcp;
 
-    /// <summary>The local directory that holds object data, or null for other backends.</summary>
+    /// <summary>The object data directory of the <c>local</c> or <c>sqlite</c> backend. Null for other backends.</summary>
     public string? Directory => Backend switch
     {
         StorageBackend.Local => Path.GetFullPath(LocalRoot),
@@ -111,7 +111,10 @@ internal sealed record StorageOptions
         _ => ObjectNaming.Id,
     };
 
-    /// <summary>The effective inline threshold. Zero with key naming, so that every object is visible at the provider.</summary>
+    /// <summary>
+    /// The effective inline threshold. Zero if the provider's objects are named after their S3 keys, because an inline object would not be visible at
+    /// the provider.
+    /// </summary>
     public long EffectiveInlineThreshold => Naming == ObjectNaming.Key ? 0 : InlineThreshold;
 
     public static ObjectNaming ReadNaming(SettingReader settings, string key)

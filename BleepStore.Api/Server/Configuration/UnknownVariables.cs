@@ -43,7 +43,7 @@ internal static partial class UnknownVariables
     private static bool IsKnown(string name)
         => Known.Contains(name, StringComparer.Ordinal) || KnownPrefixes.Any(family => name.StartsWith(family, StringComparison.Ordinal));
 
-    // Kubernetes, Docker links and Aspire inject such variables for a service named bleepstore.
+    // Kubernetes, Docker links and Aspire inject BLEEPSTORE_ variables for a service named bleepstore.
     private static bool IsServiceDiscoveryVariable(string name, string value) => ServiceVariable().IsMatch(name) || value.Contains("://", StringComparison.Ordinal);
 
     private static string? SuggestName(string name, IReadOnlyCollection<string> keys)
@@ -57,7 +57,7 @@ internal static partial class UnknownVariables
         var parts = name[Prefix.Length..].Split('_', StringSplitOptions.RemoveEmptyEntries);
         if (Array.FindIndex(parts, part => part.All(char.IsAsciiDigit)) is > 0 and var number)
         {
-            // Entry keys are unknown until an entry is read, so keep the part after the index as written.
+            // The keys inside a list entry are unknown until an entry is read, so keep the part after the index as written.
             var list = Normalize(string.Concat(parts[..number]));
             return keys.FirstOrDefault(key => key.EndsWith(".*", StringComparison.Ordinal) && Normalize(key) == list + "*") is { } found
                 ? string.Join("__", new[] { Variable(found[..^2]), parts[number], string.Join('_', parts[(number + 1)..]).ToUpperInvariant() }.Where(part => part.Length > 0))

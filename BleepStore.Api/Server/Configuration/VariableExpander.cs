@@ -4,8 +4,8 @@ namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
 /// Expands environment variables using Docker Compose syntax: <c>${NAME}</c>, <c>${NAME:-default}</c>, <c>${NAME:?message}</c> and
-/// <c>${NAME:+other}</c>, with or without the colon. <c>$${</c> escapes a placeholder. Substituted values and other dollar signs are literal, because
-/// secrets may contain them.
+/// <c>${NAME:+other}</c>, with or without the colon. <c>$${</c> escapes a placeholder. Other dollar signs are kept as written, and substituted values
+/// are not expanded again, because secrets may contain dollar signs.
 /// </summary>
 /// <param name="variables">Environment variables by name.</param>
 internal sealed class VariableExpander(IReadOnlyDictionary<string, string> variables)

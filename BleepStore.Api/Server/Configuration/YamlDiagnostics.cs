@@ -12,7 +12,7 @@ internal sealed class YamlDiagnostics(string text)
     private const char Open = '\uF1A0';
     private const char Close = '\uF1A1';
 
-    // If one of these keys were parsed as part of another value, an error message could reveal the secret.
+    // Settings that hold secrets. If such a setting were parsed as part of another setting's value, an error message could reveal the secret.
     private static readonly string[] Secrets = ["secret_key", "admin_token", "material"];
 
     private readonly string[] _lines = text.ReplaceLineEndings("\n").Split('\n');

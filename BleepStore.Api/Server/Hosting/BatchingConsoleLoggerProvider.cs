@@ -45,7 +45,9 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
 
     public void SetScopeProvider(IExternalScopeProvider scopeProvider) => _scopes = scopeProvider;
 
-    /// <summary>Flushes pending lines, with a timeout so that a stalled reader cannot block process exit. Lines logged afterward are lost.</summary>
+    /// <summary>
+    /// Flushes pending lines, with a timeout so that a stalled consumer of the log output cannot block process exit. Lines logged afterward are lost.
+    /// </summary>
     public void Dispose()
     {
         lock (_lock)

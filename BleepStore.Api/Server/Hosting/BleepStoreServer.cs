@@ -106,7 +106,10 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Shuts down gracefully: reports not ready for the drain delay, rejects new requests, then waits for in-flight requests.</summary>
+    /// <summary>
+    /// Shuts down gracefully. For the duration of <c>server.drain_delay</c>, the server fails its readiness probe but keeps serving. It then rejects
+    /// new requests and waits for in-flight requests.
+    /// </summary>
     /// <param name="abort">Skips the remaining grace period.</param>
     public async Task StopAsync(CancellationToken abort)
     {
@@ -207,7 +210,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         services.AddBackups(store, options, environment);
         if (options.Server.IsReadOnly)
         {
-            // Every background service registered so far can change the store.
+            // Every background service registered so far can change the store, so read-only mode removes them all.
             foreach (var service in services.Skip(hostServices).Where(service => service.ServiceType == typeof(IHostedService)).ToArray())
             {
                 services.Remove(service);
@@ -309,7 +312,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         [LoggerMessage(
             1306,
             LogLevel.Warning,
-            "Either the metadata engine or the storage backend is in-memory. Objects will be lost on exit, and the persistent data will not be cleaned up")]
+            "Either the metadata engine or the storage backend is in-memory, but the other is persistent. Objects will be lost on exit, and their leftover data will not be cleaned up")]
         public static partial void MixedDurability(ILogger logger);
 
         [LoggerMessage(

@@ -19,8 +19,8 @@ using BlobWriter = BleepStore.Api.Rules.Content.BlobWriter;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Converts a standalone store into a one-node cluster: copies its rows to the cluster metadata and moves packed blobs into individual files. A
-/// conversion that is interrupted before the old database is renamed restarts from the beginning.
+/// Converts a standalone store into a one-node cluster: copies its metadata rows to the cluster, and moves each blob that is in a pack (a file that
+/// holds many small blobs) to its own file. A conversion that is interrupted before the old database is renamed restarts from the beginning.
 /// </summary>
 internal sealed class ClusterConversion : IAsyncDisposable
 {
@@ -43,7 +43,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
     /// <summary>The store ID, which the cluster inherits.</summary>
     public string StoreId => _store.StoreId;
 
-    /// <summary>Starts the conversion. Call before the node joins. Returns null if there is no standalone store to convert.</summary>
+    /// <summary>Starts the conversion. Call before the node joins the cluster. Returns null if there is no standalone store to convert.</summary>
     /// <exception cref="StartException">The cluster has other peers.</exception>
     public static ClusterConversion? Begin(ClusterSettings cluster, MetadataOptions options, bool isGateway)
     {
@@ -65,7 +65,8 @@ internal sealed class ClusterConversion : IAsyncDisposable
             return null;
         }
 
-        // Earlier releases wrote an empty marker and, with a gateway, left it in place after the cluster had started serving.
+        // The marker file means that a conversion is in progress. Earlier releases wrote an empty file and, with cloud storage, left it in place
+        // after the cluster had started serving. An empty file therefore does not show whether the conversion finished.
         if (isGateway && new FileInfo(markerPath) is { Exists: true, Length: 0 })
         {
             throw new StartException(
@@ -96,9 +97,9 @@ internal sealed class ClusterConversion : IAsyncDisposable
         return new ClusterConversion(database, markerPath);
     }
 
-    /// <summary>Copies all rows, and the boot records needed to find orphaned blobs.</summary>
+    /// <summary>Copies all metadata rows. Also copies the boot records (one per server start), which are needed to find orphaned blobs.</summary>
     /// <param name="metadata">The cluster metadata store.</param>
-    /// <param name="options">Locates the standalone store's root key.</param>
+    /// <param name="options">Locates the standalone store's root key, which encrypts its stored secrets.</param>
     /// <param name="environment">Provides the cluster's root key.</param>
     public async Task CopyRowsAsync(IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {

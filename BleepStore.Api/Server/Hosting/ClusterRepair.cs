@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Fetches this node's missing replicas from its peers in the background.</summary>
+/// <summary>Fetches this node's missing blob replicas from its peers in the background.</summary>
 internal sealed class ClusterRepair(OpenedStore store, IMetadataStore metadata) : BackgroundService
 {
     /// <inheritdoc/>

@@ -18,7 +18,8 @@ internal static class ConsoleLogging
         => logging.AddFilter(RequestCategory, level => level >= LogLevel.Warning && level >= minimum);
 
     /// <summary>
-    /// Suppresses HTTP/2 protocol errors, which a client could trigger thousands of times per second. Kestrel already closes such connections.
+    /// Suppresses the logging of HTTP/2 protocol errors, which a client could trigger thousands of times per second. Kestrel already closes such
+    /// connections.
     /// </summary>
     public static void SuppressHttp2Errors(ILoggingBuilder logging, LogLevel minimum)
         => logging.AddFilter(Http2Category, level => level < LogLevel.Warning && level >= minimum);

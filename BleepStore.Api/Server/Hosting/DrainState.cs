@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Tracks graceful shutdown. After SIGTERM the server first reports not ready while still serving, then rejects new requests until in-flight requests
-/// finish. Thread-safe.
+/// Tracks graceful shutdown. After SIGTERM the server first fails its readiness probe while still serving, then rejects new requests until in-flight
+/// requests finish. Thread-safe.
 /// </summary>
 internal sealed class DrainState
 {
@@ -20,10 +20,10 @@ internal sealed class DrainState
     /// <summary>The number of requests in progress.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
 
-    /// <summary>The store is open and the listeners are bound.</summary>
+    /// <summary>Call once the store is open and the listeners are bound.</summary>
     public void MarkReady() => _isReady = true;
 
-    /// <summary>Reports not ready but keeps accepting requests.</summary>
+    /// <summary>Makes the readiness probe fail. Requests are still accepted.</summary>
     public void MarkNotReady() => _isReady = false;
 
     /// <summary>Starts rejecting new requests. The task completes when all in-flight requests have finished.</summary>

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
 /// The parsed <c>X-Forwarded-For</c>, <c>-Proto</c>, <c>-Host</c> and <c>-Port</c> headers or, if all are absent, <c>Forwarded</c> (RFC 7239). The
-/// two formats are never combined, because a proxy that writes one passes client-supplied values of the other through.
+/// two formats are never combined. A proxy that writes one format forwards the other unchanged, so a client could forge it.
 /// </summary>
 internal sealed class ForwardedChain
 {

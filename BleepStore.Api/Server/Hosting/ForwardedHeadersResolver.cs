@@ -72,7 +72,7 @@ internal sealed partial class ForwardedHeadersResolver(BleepStoreOptions options
         context.Features.Set(new ForwardedFeature(GetAlternateHosts(host, received, forwarded, port)));
     }
 
-    // A proxy may strip the port from the signed host, or substitute its own host name.
+    // Returns other Host values that the client may have signed. A proxy may have stripped the port or substituted its own host name.
     private static ImmutableArray<string> GetAlternateHosts(string host, string received, string? forwarded, int? port)
     {
         string?[] forms = [forwarded, received, forwarded is null ? null : WithPort(forwarded, port), WithPort(received, port)];

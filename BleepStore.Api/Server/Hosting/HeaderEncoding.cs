@@ -19,7 +19,7 @@ internal sealed unsafe class HeaderEncoding : Encoding
 
     /// <summary>
     /// Decodes Content-Length. An invalid value becomes <see cref="S3RequestParser.InvalidLength"/> so that the pipeline rejects only that request.
-    /// Kestrel would close the whole HTTP/2 connection.
+    /// Otherwise, Kestrel would close the whole HTTP/2 connection.
     /// </summary>
     public static readonly HeaderEncoding Lengths = new(ReadLength, SearchValues.Create(ReadOnlySpan<byte>.Empty));
 

@@ -31,7 +31,10 @@ internal sealed record HostEnvironmentValues
     /// <summary>An optional callback that replaces console logging.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
-    /// <summary>In a cluster without an explicit root key, returns a copy with the root key derived from the cluster secret.</summary>
+    /// <summary>
+    /// Returns a copy of these values in which the root key (which encrypts stored secrets) is derived from the cluster secret. Returns this instance
+    /// if clustering is off or a root key is configured.
+    /// </summary>
     public HostEnvironmentValues WithClusterRootKey(BleepStoreOptions options)
         => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(RootKeyFile.EnvironmentVariable)
             ? this

@@ -3,7 +3,10 @@ using BleepStore.Cluster.Blobs;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Reports blobs that no cluster node has. A node accepts an empty disk on the assumption that its peers can refill it.</summary>
+/// <summary>
+/// Reports blobs that no cluster node has. Startup does not detect this: a node starts even with an empty disk, because it expects to fetch the blobs
+/// from its peers.
+/// </summary>
 internal sealed class LostBlobsCondition(BlobRepair repair) : IHealthCondition
 {
     public string Name => "lost_blobs";

@@ -3,7 +3,9 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Selects whether a read may use the local metadata replica, based on <c>x-bleepstore-consistency</c> or the cluster default.</summary>
+/// <summary>
+/// Selects whether a read may use this node's possibly stale metadata replica, based on <c>x-bleepstore-consistency</c> or the cluster default.
+/// </summary>
 internal sealed class ReadConsistencySelector(BleepStoreOptions options)
 {
     private const string Header = "x-bleepstore-consistency";

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Routes each request to the console, admin API, system endpoints, IAM/STS or S3, and rejects requests while draining.</summary>
+/// <summary>Routes each request to the console, admin API, system endpoints, IAM/STS or S3, and rejects new requests during shutdown.</summary>
 internal sealed class RequestDispatcher(
     ForwardedHeadersResolver forwarded, S3Pipeline s3, QueryPipeline query, AdminPipeline admin, SystemEndpoints systemEndpoints, DrainState drain,
     ConsolePages console, ConsoleOrigin consoleOrigin, ConsoleApi consoleApi, ReadConsistencySelector reads)
@@ -56,7 +56,7 @@ internal sealed class RequestDispatcher(
 
         if (!isAdmin && await systemEndpoints.TryHandleAsync(context))
         {
-            // Probes stay available while draining.
+            // Health probes stay available during shutdown.
             return;
         }
 

@@ -16,7 +16,7 @@ internal static class S3Kestrel
 
     public static void Configure(KestrelServerOptions kestrel)
     {
-        // The pipeline sets the Server header. Keys and user metadata may contain any UTF-8 and must round-trip.
+        // The pipeline sets the Server header. Object keys and user metadata may contain any UTF-8 and must round-trip.
         kestrel.AddServerHeader = false;
         kestrel.RequestHeaderEncodingSelector = static name
             => name.Equals("Content-Length", StringComparison.OrdinalIgnoreCase) ? HeaderEncoding.Lengths

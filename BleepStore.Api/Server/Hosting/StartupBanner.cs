@@ -6,7 +6,9 @@ namespace BleepStore.Api.Server.Hosting;
 /// <summary>Formats the startup banner: endpoints, data location and, if in use, the default credentials.</summary>
 internal static class StartupBanner
 {
-    /// <summary>Returns the data directory, both locations if metadata and object data are separate, or "memory".</summary>
+    /// <summary>
+    /// Returns the data directory, or "memory" for an in-memory store. If metadata and object data are stored apart, returns both locations.
+    /// </summary>
     public static string DescribeDataLocation(BleepStoreOptions options)
     {
         var metadata = options.Metadata.Location;

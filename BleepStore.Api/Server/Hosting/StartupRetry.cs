@@ -25,7 +25,7 @@ internal sealed partial class StartupRetry(TimeProvider time, Func<ILoggerFactor
             {
                 cancellationToken.ThrowIfCancellationRequested();
 
-                // The server's loggers do not exist yet. Creating these on demand keeps a normal startup fast.
+                // The server's loggers do not exist yet. Creating temporary loggers only on failure keeps a normal startup fast.
                 using var loggers = createLoggers();
                 var logger = loggers.CreateLogger<StartupRetry>();
                 Log.Retrying(logger, delay.TotalSeconds, e.Message);
@@ -56,7 +56,8 @@ internal sealed partial class StartupRetry(TimeProvider time, Func<ILoggerFactor
         return isTransient;
     }
 
-    // Npgsql has no error code for these. Other errors without a code, such as "no suitable host" during a failover, are transient.
+    // Npgsql has no error code for a missing password or SSL setting. Other errors without a code, such as "no suitable host" during a failover, are
+    // transient.
     private static bool IsMissingSetting(Exception cause)
         => cause is DbException { SqlState: null, InnerException: null }
             && (cause.Message.Contains("password", StringComparison.OrdinalIgnoreCase) || cause.Message.Contains("SSL", StringComparison.Ordinal));

@@ -16,7 +16,10 @@ using BleepStore.Storage.Sqlite;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Opens a storage backend in steps: lock it and read its identity, record a boot, and then create the <see cref="IObjectStorage"/>.</summary>
+/// <summary>
+/// Opens a storage backend in steps: lock it and read its identity, record a boot (a numbered server start), and then create the
+/// <see cref="IObjectStorage"/>.
+/// </summary>
 [SuppressMessage("Reliability", "CA2000", Justification = "The caller disposes the result, which owns the root or client.")]
 internal abstract class StorageFactory : IAsyncDisposable
 {
@@ -26,10 +29,10 @@ internal abstract class StorageFactory : IAsyncDisposable
     /// <summary>The id of the store that owns the storage; null if the storage is new.</summary>
     public virtual string? StoreId => null;
 
-    /// <summary>The highest boot that may have written to the storage.</summary>
+    /// <summary>The number of the latest boot that may have written to the storage.</summary>
     public virtual uint HighestBoot => 0;
 
-    /// <summary>Null for in-memory storage.</summary>
+    /// <summary>The file that records which metadata database owns the blobs. Null for in-memory storage.</summary>
     public virtual IOwnerFile? OwnerFile => null;
 
     /// <summary>Acquires the configured storage for a server.</summary>
@@ -55,7 +58,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         var root = mayRepair
             ? StorageRoot.Open(new PhysicalFileSystem(), options.LocalRoot)
             : StorageRoot.Inspect(new PhysicalFileSystem(), options.LocalRoot);
-        // Pack compaction is off so that only explicit repairs write.
+        // Compaction of packs (files that hold many small blobs) is off, so only explicit repairs write to the storage.
         return new Local(root, environment, PackOptions.Off);
     }
 
@@ -92,7 +95,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         var access = options.AccessKeyId is null
             ? S3Access.Read(options.EndpointUrl, options.Region, environment.Variables)
             : new S3Access(options.EndpointUrl, options.Region, options.AccessKeyId, options.SecretAccessKey, SessionToken: null);
-        // The gateway applies its own timeouts and retries.
+        // Disable the SDK's timeouts and retries, because GatewayObjectStorage applies its own.
         var client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, options.UsePathStyle);
         return S3ObjectStorage.OpenAsync(client, options.Bucket!, options.Prefix, environment.Time, cancellationToken, options.Naming);
     }

@@ -20,10 +20,13 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
 
     public bool IsReadOnly { get; init; }
 
-    /// <summary>True while an embedded store is being converted to a cluster.</summary>
+    /// <summary>True while a standalone store is being converted to a cluster.</summary>
     public bool IsTakeover { get; init; }
 
-    /// <summary>Opens the storage with <paramref name="open"/> and rejects it if it is empty or another store's.</summary>
+    /// <summary>
+    /// Opens the storage with <paramref name="open"/>. Rejects storage that belongs to another store, or that is empty although the metadata
+    /// references blobs.
+    /// </summary>
     public async Task<StorageFactory> OpenAsync(Func<ValueTask<StorageFactory>> open, CancellationToken cancellationToken)
     {
         var storage = options.Storage;
@@ -57,7 +60,9 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         return place;
     }
 
-    /// <summary>Call before starting a boot.</summary>
+    /// <summary>
+    /// Creates the object that verifies that this metadata owns the storage. Call before recording a new boot (a numbered server start).
+    /// </summary>
     public async Task<StorageOwnership> CreateOwnershipAsync(StorageFactory place, CancellationToken cancellationToken)
     {
         var boots = await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken);

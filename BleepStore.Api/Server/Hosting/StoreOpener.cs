@@ -20,12 +20,12 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Opens a store: locks the metadata and storage, verifies that they belong together, starts a boot, and seeds accounts and buckets. Every start
-/// performs crash recovery.
+/// Opens a store: locks the metadata and storage, verifies that they belong together, records a boot (a numbered server start), and creates the
+/// configured accounts and buckets. Every start performs crash recovery.
 /// </summary>
 internal static class StoreOpener
 {
-    /// <summary>The node number in every blob id. Servers are distinguished by their boot numbers.</summary>
+    /// <summary>The node number in every blob ID. It is the same on all servers; the boot number in the ID tells them apart.</summary>
     public const uint Node = 0;
 
     // A placeholder boot for a process that writes no blobs.
@@ -48,7 +48,7 @@ internal static class StoreOpener
         }
     }
 
-    /// <summary>Opens a stopped store for an offline command, without starting a boot or seeding.</summary>
+    /// <summary>Opens a stopped store for an offline command, without recording a boot or creating accounts and buckets.</summary>
     /// <param name="mayRepair">True to allow writes; false to change nothing except the lock files.</param>
     /// <exception cref="StartException">The store cannot be opened.</exception>
     public static async Task<StoreUnderCheck> OpenForCheckAsync(
@@ -157,9 +157,9 @@ internal static class StoreOpener
             var canRefill = cluster is { HasPeers: true } && !options.Storage.IsRemote;
             var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = canRefill, IsTakeover = takeover is not null };
             place = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
-            // In-memory metadata has no lasting identity, so it adopts the storage's.
+            // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
             var storeId = metadata.IsDurable ? metadata.StoreId : place.StoreId ?? metadata.StoreId;
-            // The root key must be durable before it encrypts any row, and must never be regenerated afterward.
+            // The root key encrypts stored secrets. It must be durable before it encrypts any row, and must never be regenerated afterward.
             var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
             await new AuthSettingsValidator(metadata, rootKey, options).ValidateAsync(cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
@@ -230,7 +230,7 @@ internal static class StoreOpener
         }
     }
 
-    // Creating a new database here would block the interrupted restore.
+    // After an interrupted restore, startup must not create a new database, which would prevent the restore from being run again.
     private static void RequireRestored(MetadataOptions options)
     {
         if (options.Engine == MetadataEngine.Sqlite && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
@@ -277,7 +277,7 @@ internal static class StoreOpener
         }
         catch (Exception e) when (e is StorageFullException or MetadataFullException)
         {
-            // The previous token stays valid, and the server must start so that clients can free space.
+            // The previous ownership token stays valid, and the server must start so that clients can free space.
         }
     }
 
@@ -291,7 +291,8 @@ internal static class StoreOpener
         }
 
         var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
-        // A store that was imported without credentials has only its store keys to identify the root key.
+        // A store that was imported without credentials has no secret to test the root key on. Use its store keys (the keys that wrap SSE-S3 data
+        // keys), which the root key also encrypts.
         var storeKeys = wrapped.IsEmpty ? await metadata.ListStoreKeysAsync(cancellationToken) : [];
         var rootKey = RootKeyFile.Open(options.RootKeyPath, fromEnvironment, mayCreate: wrapped.IsEmpty && storeKeys.IsEmpty && !options.Server.IsReadOnly);
         foreach (var credential in wrapped)

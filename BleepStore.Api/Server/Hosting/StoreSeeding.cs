@@ -14,8 +14,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Applies the configured accounts, access keys, and buckets to the store. A changed secret replaces the stored one, and a removed entry is disabled.
-/// Identities created through the IAM or admin API are kept. Only differences are written.
+/// Applies the configured accounts, access keys, and buckets to the store. A changed secret replaces the stored one, and an access key that was
+/// removed from the configuration is disabled. Identities created through the IAM or admin API are kept. Only differences are written.
 /// </summary>
 internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, TimeProvider time)
 {
@@ -46,7 +46,7 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
 
         foreach (var user in users.Where(user => user.Account is not null).GroupBy(user => (user.Account, user.Id)))
         {
-            // A user with two access keys has two entries.
+            // A user with two access keys has two entries in auth.users.
             await SeedPoliciesAsync(user.Key.Account!, user.Key.Id, [.. user.SelectMany(entry => entry.Policies)], cancellationToken);
         }
 
@@ -83,7 +83,8 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
         {
             var isSameSecret = CryptographicOperations.FixedTimeEquals(rootKey.Unwrap(present.WrappedSecret.Span, context), Encoding.UTF8.GetBytes(secret));
 
-            // A new creation time revokes the key's sessions. Tokens store whole seconds, so the time must be in a later second than any of them.
+            // A new creation time revokes the access key's sessions. Session tokens store times in whole seconds, so the new time must be in a later
+            // second than the time in any existing token.
             var changedAt = DateTimeOffset.FromUnixTimeSeconds(Math.Max(present.CreatedAt.ToUnixTimeSeconds(), wanted.CreatedAt.ToUnixTimeSeconds()) + 1);
             wanted = wanted with { CreatedAt = isSameSecret && present.Active ? present.CreatedAt : changedAt, WrappedSecret = present.WrappedSecret };
             if (present == wanted)
@@ -113,7 +114,8 @@ internal sealed class StoreSeeding(IMetadataStore metadata, RootKey rootKey, Ble
         }
     }
 
-    // Disables keys that were removed from the configuration. Also adds each key to its owner's key list, which early releases did not maintain.
+    // Disables access keys that were removed from the configuration. Also adds each key to its owner's key list, which early releases did not
+    // maintain.
     private async Task UpdateStoredKeysAsync(HashSet<string> configured, CancellationToken cancellationToken)
     {
         await foreach (var credential in metadata.EnumerateCredentialsAsync(cancellationToken))

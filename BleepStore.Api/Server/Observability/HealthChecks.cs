@@ -19,8 +19,8 @@ internal sealed record HealthReport(ImmutableArray<KeyValuePair<string, Componen
 }
 
 /// <summary>
-/// Checks the metadata, the storage, and the registered conditions. Concurrent callers share one check, and the result is cached for one second,
-/// so unauthenticated probes cannot overload the store.
+/// Checks the metadata, the storage, and each registered <c>IHealthCondition</c>. Concurrent callers share one check, and the result is cached for
+/// one second, so unauthenticated probes cannot overload the store.
 /// </summary>
 internal sealed class HealthChecks(
     IMetadataStore metadata, IObjectStorage storage, TimeProvider time, ILogger<HealthChecks> logger, EventDelivery? delivery = null,
@@ -56,7 +56,8 @@ internal sealed class HealthChecks(
     {
         await store.CheckHealthAsync(cancellationToken);
 
-        // Root key rotation cannot detect read-only servers, so verify that this server's key can still decrypt the stored secrets.
+        // Another server may have rotated the root key, which encrypts stored secrets, because rotation cannot detect read-only servers. Verify that
+        // this server's key can still decrypt the stored secrets.
         if (key is not null && store.IsShared && await store.ListCredentialsAsync(after: null, limit: 1, cancellationToken) is [var credential])
         {
             _ = key.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));

@@ -24,7 +24,7 @@ internal sealed class HealthEndpoints(HealthChecks checks, Func<bool> isReady, b
         await context.Response.BodyWriter.WriteAsync(bytes.WrittenMemory, context.RequestAborted);
     }
 
-    /// <summary>Responds with 200 regardless of dependencies, because a restart does not fix their outages.</summary>
+    /// <summary>Responds with 200 even if the metadata or the storage is unavailable, because restarting the server would not help.</summary>
     public void WriteLiveness(HttpContext context) => WriteEmpty(context, isEnabled ? StatusCodes.Status200OK : StatusCodes.Status404NotFound);
 
     /// <summary>Responds with 503 during shutdown and while the metadata or the storage is unavailable.</summary>

@@ -7,7 +7,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Api.Server.RootKeys;
 
-/// <summary>Loads the root key from the environment or from a file of 64 hex digits, and manages the files of a rotation.</summary>
+/// <summary>
+/// Loads the root key, which encrypts stored secrets, from the environment or from a file of 64 hex digits. Also manages the <c>.next</c> and
+/// <c>.previous</c> files used during key rotation.
+/// </summary>
 internal static class RootKeyFile
 {
     /// <summary>The environment variable that contains the key. It takes precedence over the file.</summary>
@@ -31,7 +34,7 @@ internal static class RootKeyFile
     public static RootKey Open(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, bool mayCreate)
         => Open(options.RootKeyPath, FromEnvironment(options, environment), mayCreate);
 
-    /// <summary>Returns the key from the environment or derived from the cluster secret, or null if a key file is used.</summary>
+    /// <summary>Reads the key from the environment, or derives it from the cluster secret. Returns null if a key file is used.</summary>
     public static string? FromEnvironment(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
         => new HostEnvironmentValues { Variables = environment }.WithClusterRootKey(options).Variables.GetValueOrDefault(EnvironmentVariable);
 
@@ -61,7 +64,7 @@ internal static class RootKeyFile
 
             if (mayCreate)
             {
-                // An earlier process may have crashed right after creating the file. Make it durable before it encrypts anything.
+                // An earlier process may have crashed right after creating the file. Make the file durable before the key encrypts anything.
                 TrySyncDirectoryOf(path);
             }
 
@@ -84,7 +87,7 @@ internal static class RootKeyFile
     /// <summary>Returns whether a rotation is unfinished.</summary>
     public static bool IsRotating(string path) => File.Exists(path + NextSuffix);
 
-    /// <summary>Returns whether the previous key still exists. It is kept from a rotation until the next startup.</summary>
+    /// <summary>Returns whether the previous key still exists. After a rotation, it is kept until the next startup.</summary>
     public static bool HasFormer(string path) => File.Exists(path + FormerSuffix);
 
     /// <summary>Loads the new key of an unfinished rotation, or durably creates one.</summary>
@@ -145,7 +148,7 @@ internal static class RootKeyFile
         }
     }
 
-    // An unreadable directory means that the operator provided the key, so this process does not need to sync it.
+    // An unreadable directory means that the operator provided the key, so this process does not need to sync the directory.
     private static void TrySyncDirectoryOf(string path)
     {
         try
@@ -169,7 +172,7 @@ internal static class RootKeyFile
         var unfinished = path + ".new";
         try
         {
-            // A file left by a crash was never used. CreateNew does not follow symbolic links.
+            // A temporary file left by a crash was never used, so it is safe to delete. CreateNew does not follow symbolic links.
             File.Delete(unfinished);
             var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
             if (!OperatingSystem.IsWindows())

@@ -12,9 +12,9 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Server.RootKeys;
 
 /// <summary>
-/// Rotates the root key online: writes the new key to its own file, re-encrypts every secret, and then replaces the key file.
-/// The previous key is kept until the next startup, because a request in flight can still commit a secret that it encrypted.
-/// After a crash at any step, the next startup has every key it needs and finishes the rotation.
+/// Rotates the root key, which encrypts stored secrets, while the server runs. Writes the new key to its own file, re-encrypts every secret, and then
+/// replaces the key file. The previous key is kept until the next startup, because a request in flight can still commit a secret encrypted with that
+/// key. After a crash at any step, the next startup has every key it needs and finishes the rotation.
 /// </summary>
 internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, string? path, ICrashPoints crashPoints, TimeProvider time) : IDisposable
 {
@@ -29,8 +29,11 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
     public static RootKeyRotation Of(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, RootKey rootKey)
         => new(metadata, rootKey, RootKeyFile.PathOf(options, environment, metadata), environment.CrashPoints, environment.Time);
 
-    /// <summary>Generates a new root key and returns the number of re-encrypted rows. <paramref name="force"/> ignores stopped servers.</summary>
-    /// <exception cref="RootKeyException">The key has no file, another server needs it, or the files cannot be changed.</exception>
+    /// <summary>
+    /// Generates a new root key and returns the number of re-encrypted rows. <paramref name="force"/> allows the rotation even if stopped servers
+    /// still have the old key.
+    /// </summary>
+    /// <exception cref="RootKeyException">The key does not come from a file, another server needs the key, or the files cannot be changed.</exception>
     public async Task<int> RotateAsync(bool force, CancellationToken cancellationToken)
     {
         if (Path is null)
@@ -119,7 +122,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
             var old = page.Where(row => !rootKey.IsWrappedByCurrentKey(row.WrappedSecret.Span)).ToImmutableArray();
             count += old.Length;
 
-            // Concurrent commands share a commit. A row that has changed in the meantime is skipped.
+            // Update the rows concurrently so that they are committed together. A row that has changed in the meantime is skipped.
             await Task.WhenAll(old.Select(row => RewrapAsync(row, cancellationToken)));
             crashPoints.Hit("root-key.page");
             if (page.Length < PageSize)

@@ -5,8 +5,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Server.RootKeys;
 
 /// <summary>
-/// Prevents a root key rotation from locking out the other servers of a shared store, each of which has its own copy of the key.
-/// Does nothing if the metadata engine is not shared.
+/// Prevents a key rotation from locking out other servers that share the metadata database. Each server has its own copy of the root key, which
+/// encrypts stored secrets. Does nothing if the metadata engine is not shared.
 /// </summary>
 /// <remarks>
 /// A rotation publishes the new key's ID and then looks for other servers. A starting server registers itself and then reads the ID.
@@ -18,7 +18,7 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
     private const string LocationProperty = "root-key.location";
     private const string MultipleLocations = "multiple";
 
-    /// <summary>Records where a starting server keeps its key. Call this after the server has registered its boot.</summary>
+    /// <summary>Records where a starting server keeps its key. Call this after the server has registered itself in the metadata.</summary>
     /// <exception cref="RootKeyException">A rotation is in progress and this server does not have the new key.</exception>
     public async Task JoinAsync(RootKey key, string? path, CancellationToken cancellationToken)
     {

@@ -82,7 +82,8 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
         _rejection = rejection;
     }
 
-    // Keep only the latest callback. The timeout from an earlier run of the handler would otherwise abort the connection.
+    // Each replay runs Kestrel's handler again, which registers another callback. Keep only the latest, or a timeout from an earlier run would abort
+    // the connection.
     void IConnectionHeartbeatFeature.OnHeartbeat(Action<object> action, object state)
     {
         _heartbeatState = state;

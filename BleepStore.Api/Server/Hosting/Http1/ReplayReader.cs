@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace BleepStore.Api.Server.Hosting.Http1;
 
 /// <summary>
-/// A pipe reader that retains the bytes Kestrel failed to parse and can substitute other bytes. It passes body reads through. Between requests, it
-/// holds each buffer until the next read.
+/// A pipe reader that retains the bytes Kestrel failed to parse and can substitute other bytes. Request bodies pass through unchanged. Between
+/// requests, it holds each buffer until the next read.
 /// </summary>
 internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) : PipeReader
 {
@@ -21,7 +21,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
     /// <summary>The last buffer read if it starts with a request line; otherwise, empty.</summary>
     public ReadOnlySequence<byte> Head => _isHeld && _isAtRequestLine ? _last.Buffer : default;
 
-    /// <summary>Discards the held buffer and returns these bytes before any further input.</summary>
+    /// <summary>Discards the held buffer. Later reads return <paramref name="bytes"/> before any further input.</summary>
     public void Replay(byte[] bytes)
     {
         if (_isHeld)

@@ -9,8 +9,8 @@ internal static class RequestLine
     private static readonly string[] Methods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
     /// <summary>
-    /// Repairs raw UTF-8, control characters or an escaped NUL in the target. Returns null for any other problem. Spaces are not repaired, because
-    /// they make the end of the target ambiguous and a proxy may have parsed it differently.
+    /// Repairs raw UTF-8, control characters or an escaped NUL in the request target (path and query). Returns null for any other problem. Spaces are
+    /// not repaired, because they make the end of the target ambiguous and a proxy may have parsed it differently.
     /// </summary>
     public static byte[]? Repair(ReadOnlySpan<byte> head)
     {

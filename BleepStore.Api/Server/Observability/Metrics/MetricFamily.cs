@@ -48,13 +48,13 @@ internal sealed class MetricFamily
 
     public MetricKind Kind { get; }
 
-    /// <summary>True for observable instruments. Series that are not reported in a collection are omitted.</summary>
+    /// <summary>True for observable instruments. A scrape omits any series that the instrument did not report during that scrape.</summary>
     public bool IsObserved { get; }
 
     /// <summary>True for a gauge that records deltas instead of absolute values.</summary>
     public bool IsUpDown { get; }
 
-    /// <summary>The sequence number of the current collection.</summary>
+    /// <summary>The sequence number of the current scrape.</summary>
     public long Collection { get; set; }
 
     public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)

@@ -6,7 +6,7 @@ internal abstract class MetricSeries(string labels)
     /// <summary>The tags as <c>a="x",b="y"</c>, escaped; empty without tags.</summary>
     public string Labels { get; } = labels;
 
-    /// <summary>The last collection in which this series was observed.</summary>
+    /// <summary>The sequence number of the last scrape in which this series was observed.</summary>
     public long SeenAt { get; set; }
 
     /// <summary>Records a measurement. Thread-safe and lock-free.</summary>

@@ -3,8 +3,8 @@ using System.Diagnostics.Metrics;
 namespace BleepStore.Api.Server.Observability.Metrics;
 
 /// <summary>
-/// Aggregates measurements for <c>/metrics</c> from the runtime and from one host's meters (a process may run several hosts). Without a listener,
-/// recording a measurement costs one branch.
+/// Aggregates measurements for <c>/metrics</c> from the runtime and from the meters of one .NET host (a process may run several hosts). Without a
+/// listener, recording a measurement costs one branch.
 /// </summary>
 internal sealed class MetricsRegistry : IDisposable
 {

@@ -28,7 +28,7 @@ internal static class PrometheusName
         return isTotal || kind is MetricKind.Counter ? name + "_total" : name;
     }
 
-    /// <summary>Letters, digits and underscores; everything else becomes an underscore.</summary>
+    /// <summary>Keeps ASCII letters and digits, except for a leading digit. Every other character becomes an underscore.</summary>
     public static string Sanitize(string name)
         => string.Create(name.Length, name, static (span, source) =>
         {
