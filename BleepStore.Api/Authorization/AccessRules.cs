@@ -77,14 +77,14 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
 
         if (request.IsObjectMissing)
         {
-            // Reveal that a key is missing only to callers with list permission.
+            // Reveal that an object does not exist only to callers with list permission.
             return Decide(request.WithRequirement(request.Requirement.Listing), access, identityDecision, bucketDecision);
         }
 
         if (request.Requirement.AppliesToNewObject)
         {
-            // The writer owns the new object, so an allow from either side is enough. An anonymous caller has no identity policy and needs an allow
-            // from the bucket policy or a WRITE grant in the ACL.
+            // The writer owns the new object, so an allow from either the identity policy or the bucket policy is enough. An anonymous
+            // caller has no identity policy and needs an allow from the bucket policy or a WRITE grant in the ACL.
             return identityDecision == PolicyDecision.Allow || bucketDecision == PolicyDecision.Allow
                 || (request.Caller is Caller.Anonymous && IsGrantedByAcl(request.WithRequirement(request.Requirement with { Permission = AclPermission.Write }), bucket, access));
         }

@@ -15,7 +15,7 @@ namespace BleepStore.Api.Authorization;
 /// </summary>
 internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 {
-    /// <summary>Returns the authorized records. On failure, returns an error and, if found, the bucket.</summary>
+    /// <summary>Returns the authorized records. On failure, returns an error; the records then include the bucket if it was found.</summary>
     public async ValueTask<(AuthorizedRecords Records, S3Error? Refusal)> AuthorizeAsync(
         VerifiedRequest request, S3OperationDefinition definition, CancellationToken cancellationToken)
     {
@@ -86,7 +86,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         return (authorization, null);
     }
 
-    /// <summary>Checks an additional permission on an authorized bucket, such as for one key of a batch.</summary>
+    /// <summary>Checks an additional permission on an authorized bucket, such as for one object key in a DeleteObjects request.</summary>
     public ValueTask<bool> IsAllowedAsync(
         VerifiedRequest request, S3OperationDefinition definition, AccessRequirement requirement, BucketRecord bucket, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(new AuthorizationRequest(request, definition, requirement, bucket, Object: null), cancellationToken);
@@ -123,7 +123,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
     /// <summary>Checks the permission and any additional permissions that the request headers require.</summary>
     private async ValueTask<bool> IsAllowedAsync(AuthorizationRequest check, CancellationToken cancellationToken)
     {
-        // The handler authorizes each key separately.
+        // The handler authorizes each object key separately.
         if (check.Requirement.IsPerKey)
         {
             return true;
@@ -186,7 +186,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         return (check with { Document = authorization.Document.Value }, authorization);
     }
 
-    // Load the inline body with the record so that a small GET needs only one query.
+    // Load the inline body (object data stored in the metadata database) with the record so that a small GET needs only one query.
     private async ValueTask<ObjectWithBody?> FindObjectAsync(
         AccessRequirement requirement, BucketRecord bucket, S3OperationDefinition definition, CancellationToken cancellationToken)
     {

@@ -10,7 +10,7 @@ namespace BleepStore.Api.Authorization;
 /// </summary>
 internal static class CallerConditionKeys
 {
-    /// <summary>Returns a key's value, or null if it does not apply to the caller.</summary>
+    /// <summary>Returns a condition key's value, or null if it does not apply to the caller.</summary>
     public static string? Find(Caller caller, string key) => caller is Caller.Account account
         ? FindForAccount(account, key)
         : key switch
@@ -20,7 +20,7 @@ internal static class CallerConditionKeys
             _ => null,
         };
 
-    /// <summary>Returns all values of a key. Only web identity claims can have more than one.</summary>
+    /// <summary>Returns all values of a condition key. Only web identity claims can have more than one.</summary>
     public static ImmutableArray<string> FindAll(Caller caller, string key)
         => Find(caller, key) is { } value ? [value] : (caller as Caller.Account)?.Session?.Identity?.Find(key) ?? [];
 
@@ -56,7 +56,7 @@ internal static class CallerConditionKeys
         "aws:rolesessionname" => account.Session is { Kind: SessionKind.Role } role ? role.Name : null,
         "aws:tokenissuetime" => account.Session?.IssuedAt.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
 
-        // MFA is not supported. The key is present only for temporary credentials.
+        // MFA is not supported. This condition key is present only for temporary credentials.
         "aws:multifactorauthpresent" => account.Session is null ? null : "false",
         _ => null,
     };

@@ -23,7 +23,7 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
         };
     }
 
-    /// <summary>Returns true if session policies are absent or allow the action. They also limit resource-based grants.</summary>
+    /// <summary>Returns true if session policies are absent or allow the action. Session policies also limit resource-based grants.</summary>
     public bool IsWithinSession(PolicyRequest request) => Session is not { } session || Strongest(session, request) == PolicyDecision.Allow;
 
     private static PolicyDecision Strongest(ImmutableArray<PolicyDocument> documents, PolicyRequest request)
@@ -40,8 +40,8 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
 }
 
 /// <summary>
-/// Provides policies for callers other than account roots. Called for every decision, so implementations should cache, but policy changes must apply
-/// to the next request. Implementations must be thread-safe.
+/// Provides policies for callers other than account roots. Called for every decision, so implementations should cache policies. A policy
+/// change must still apply to the next request. Implementations must be thread-safe.
 /// </summary>
 internal interface IPrincipalPolicies
 {

@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// Enforces Requester Pays: callers outside the owner's account must authenticate and accept the charges. See
+/// Enforces Requester Pays: callers outside the bucket owner's account must authenticate and accept the charges. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/ObjectsinRequesterPaysBuckets.html
 /// </summary>
 internal static class RequesterPays

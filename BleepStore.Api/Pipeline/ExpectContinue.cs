@@ -7,8 +7,8 @@ namespace BleepStore.Api.Pipeline;
 /// the connection cannot be reused (RFC 9110, section 10.1.1).
 /// </summary>
 /// <remarks>
-/// Kestrel would keep the connection open and read the next request as the missing body. It also omits the 100 for an empty body, which makes
-/// botocore misread the next response and time out.
+/// Kestrel would keep the connection open and read the next request as the missing body. Kestrel also omits the 100 for an empty body,
+/// which makes botocore misread the next response and time out.
 /// </remarks>
 internal static class ExpectContinue
 {

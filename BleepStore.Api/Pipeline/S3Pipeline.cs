@@ -83,7 +83,7 @@ internal sealed partial class S3Pipeline(
     }
 
     /// <summary>Writes an S3 error for a request that Kestrel could not parse.</summary>
-    /// <param name="context">The placeholder request.</param>
+    /// <param name="context">A placeholder that stands in for the unparsable request.</param>
     /// <param name="requestLine">The original request line, for logging.</param>
     public async Task RejectAsync(HttpContext context, S3Error error, string requestLine)
     {
@@ -141,7 +141,8 @@ internal sealed partial class S3Pipeline(
             await FlushQueuedWritesAsync(definition, cancellationToken);
             if (!definition.TakesBody)
             {
-                // A slow upload must not block garbage collection, so handlers that take a body register their own reads afterward.
+                // Registering as a reader delays garbage collection. An upload can be slow, so handlers that take a body register
+                // themselves after receiving it.
                 exchange.Reader = readers.Enter(metadata.PublishedSequence);
             }
 
@@ -167,7 +168,7 @@ internal sealed partial class S3Pipeline(
         }
     }
 
-    /// <summary>Applies queued writes before another mutation, which may affect the same objects.</summary>
+    /// <summary>Waits for queued object writes to be committed before running a request that may change the same objects.</summary>
     private ValueTask FlushQueuedWritesAsync(S3OperationDefinition definition, CancellationToken cancellationToken)
         => definition.Method is "GET" or "HEAD" || definition == PutObject.Definition ? ValueTask.CompletedTask : writes.WaitForPendingAsync(cancellationToken);
 
@@ -312,6 +313,6 @@ internal sealed class Exchange(HttpContext context, string requestId)
 
     public long BytesSent { get; set; }
 
-    /// <summary>Pins the data that the request reads against garbage collection. Null until it reads.</summary>
+    /// <summary>Pins the data that the request reads against garbage collection. Null until the request starts reading.</summary>
     public ReaderRegistry.Registration? Reader { get; set; }
 }

@@ -5,7 +5,10 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Api.Pipeline;
 
-/// <summary>Parses the bucket, key and query from the raw request target. Kestrel's normalized path removes dot segments, which would change the key.</summary>
+/// <summary>
+/// Parses the bucket, key and query from the raw request target. Kestrel's normalized path cannot be used, because removing dot segments
+/// would change the object key.
+/// </summary>
 internal sealed class S3RequestParser(ImmutableArray<string> domains, params ImmutableArray<string> websiteDomains)
 {
     /// <summary>Represents an invalid Content-Length. The value is so large that subsequent data is never parsed as another request.</summary>

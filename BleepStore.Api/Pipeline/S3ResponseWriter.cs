@@ -11,15 +11,18 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
 {
     private const int FirstBytes = 64 * 1024;
 
-    // Two frames per flush, because handing a chunk to the socket thread costs as much as reading one frame.
+    // Each flush sends two frames (the 64 KiB checksummed blocks in which data is stored), because handing a chunk to the socket thread
+    // costs as much as reading one frame.
     private const int ChunkBytes = 128 * 1024;
 
-    /// <summary>The interval between keep-alive spaces during slow CopyObject and CompleteMultipartUpload requests, which AWS also sends.</summary>
+    /// <summary>
+    /// The interval between keep-alive spaces during slow CopyObject and CompleteMultipartUpload requests. AWS sends such spaces too.
+    /// </summary>
     internal TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Writes a response and returns the one actually sent, which differs if it was deferred or the first read failed. Throws on failures after the
-    /// headers are sent; the caller must then abort the connection.
+    /// Writes a response and returns the one actually sent. The two differ if the response was deferred or the first read of object data
+    /// failed. Throws on failures after the headers are sent; the caller must then abort the connection.
     /// </summary>
     public async ValueTask<S3Response> WriteAsync(HttpContext context, Exchange exchange, S3Response response)
     {
@@ -229,7 +232,8 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
         }
         finally
         {
-            // A disconnect cancels the work, but its source data must stay pinned until it finishes.
+            // A disconnect cancels the deferred operation. Wait for it to end, because the data it reads must stay protected from garbage
+            // collection until then.
             await ((Task)deferred).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -8,8 +8,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// Matches requests to operation definitions. An unhandled subresource returns 501 and never falls through, so that <c>DELETE /bucket?policy</c>
-/// cannot delete the bucket.
+/// Matches requests to operation definitions. An unhandled subresource returns 501 and never falls through to the plain bucket or object
+/// operation, so that <c>DELETE /bucket?policy</c> cannot delete the bucket.
 /// </summary>
 internal sealed class S3Router
 {
@@ -155,7 +155,7 @@ internal sealed class S3Router
         return condition.AsSpan(0, equals < 0 ? condition.Length : equals);
     }
 
-    // An unsigned copy source in the query is not promoted to a header. Ignoring it would turn the copy into a PutObject.
+    // An unsigned copy source in the query is not treated as a header. Reject it, because ignoring it would turn the copy into a PutObject.
     private static bool IsUnsupported(string method, QueryParameter parameter)
         => (Subresources.Contains(parameter.Name) && !IsIgnored(method, parameter))
             || parameter.Name.Equals("x-amz-copy-source", StringComparison.OrdinalIgnoreCase)

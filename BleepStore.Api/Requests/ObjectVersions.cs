@@ -13,7 +13,9 @@ internal static class ObjectVersions
     private const string IdHeader = "x-amz-version-id";
     private const string MarkerHeader = "x-amz-delete-marker";
 
-    /// <summary>Returns true for <c>null</c> or an ID in this server's format. AWS also distinguishes malformed IDs from unknown ones.</summary>
+    /// <summary>
+    /// Returns true for the string <c>"null"</c> or an ID in this server's format. AWS also distinguishes malformed IDs from unknown ones.
+    /// </summary>
     public static bool IsWellFormed(string versionId) => versionId == ObjectRecord.NullVersion || VersionIds.CouldBeGiven(versionId);
 
     /// <summary>Returns the error for an unknown or malformed version ID.</summary>

@@ -3,10 +3,10 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Requests;
 
-/// <summary>Maps command outcomes to S3 errors.</summary>
+/// <summary>Maps the outcomes of metadata writes to S3 errors.</summary>
 internal static class OutcomeErrors
 {
-    /// <summary>Null for success.</summary>
+    /// <summary>Returns the error for a status, or null on success.</summary>
     public static S3Error? Map(WriteStatus status, string name) => status switch
     {
         WriteStatus.Done => null,

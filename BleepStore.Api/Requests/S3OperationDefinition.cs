@@ -45,13 +45,13 @@ internal sealed record S3Body(S3BodyKind Kind, string Root = "")
 /// <param name="Name">The AWS operation name, also used for the class, metric tag, span and operationId.</param>
 internal sealed record S3OperationDefinition(string Name, string Method, S3Resource Resource)
 {
-    /// <summary>One sentence for the API document.</summary>
+    /// <summary>One sentence for the OpenAPI document.</summary>
     public required string Summary { get; init; }
 
     /// <summary>A short description of unsupported features, or null if fully supported.</summary>
     public string? Limitation { get; init; }
 
-    /// <summary>Query parameters that select the operation: <c>uploads</c>, or with a value <c>list-type=2</c>.</summary>
+    /// <summary>Query parameters that select the operation. Each is a name (<c>uploads</c>) or a name and value (<c>list-type=2</c>).</summary>
     public ImmutableArray<string> Query { get; init; } = [];
 
     /// <summary>Header that selects the operation, e.g. <c>x-amz-copy-source</c>.</summary>
@@ -67,14 +67,14 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
 
     public S3Body ResponseBody { get; init; } = S3Body.None;
 
-    /// <summary>The normal response status. This is 404 for configurations that cannot be set.</summary>
+    /// <summary>The normal response status. This is 404 for operations that read a bucket configuration that cannot be set on this server.</summary>
     public int SuccessStatus { get; init; } = 200;
 
     /// <summary>The event type published on success, if any.</summary>
     public string? Event { get; init; }
 
     /// <summary>
-    /// The S3 notification event name, if any. For removals, the last segment is omitted. See
+    /// The S3 notification event name, if any. For removals, this is <c>s3:ObjectRemoved</c> without a suffix such as <c>:Delete</c>. See
     /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-how-to-event-types-and-destinations.html
     /// </summary>
     public string? Notification { get; init; }
@@ -169,7 +169,9 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     /// <summary>Whether the permission sets an attribute, such as tags, on the object being created.</summary>
     public bool AppliesToNewObject { get; init; }
 
-    /// <summary>The key whose existence would be revealed, or null for an actual list request.</summary>
+    /// <summary>
+    /// For a <see cref="Listing"/> requirement, the object key whose existence the response would reveal. Null for an actual list request.
+    /// </summary>
     public string? ListedKey { get; init; }
 
     /// <summary>The permission required to learn whether the key exists: ListBucket with the key as the prefix.</summary>

@@ -16,7 +16,7 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
 
     public Caller Caller => Verified.Caller;
 
-    /// <summary>The authorized bucket. Commands use its ID so that they cannot affect a recreated bucket with the same name.</summary>
+    /// <summary>The authorized bucket. Metadata writes use its ID so that they cannot affect a recreated bucket with the same name.</summary>
     public BucketRecord Bucket => authorization.Bucket ?? throw new InvalidOperationException($"{Definition.Name} has no bucket.");
 
     public string Key => Incoming.Key ?? throw new InvalidOperationException($"{Definition.Name} has no object key.");
@@ -27,7 +27,10 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     /// <summary>Set instead of <see cref="Object"/> when the latest or requested version is a delete marker.</summary>
     public ObjectRecord? DeleteMarker => authorization.DeleteMarker;
 
-    /// <summary>The inline body of <see cref="Object"/>, loaded only for operations that return object data.</summary>
+    /// <summary>
+    /// The data of <see cref="Object"/> if it is stored inline (in the metadata database). Loaded only for operations that return object
+    /// data.
+    /// </summary>
     public ReadOnlyMemory<byte>? InlineBody => authorization.InlineBody;
 
     /// <summary>Bucket of the copy source.</summary>
@@ -39,7 +42,7 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     /// <summary>Set when the copy source is a delete marker.</summary>
     public ObjectRecord? SourceDeleteMarker => authorization.SourceDeleteMarker;
 
-    /// <summary>The event to commit with the request's command, or null if there are no subscribers.</summary>
+    /// <summary>The event to commit with the request's metadata write, or null if there are no subscribers.</summary>
     public EventIntent? Event { get; init; }
 
     /// <summary>The canonical ID that owns resources created by this request.</summary>
@@ -100,7 +103,7 @@ internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Obj
 
     public static readonly AuthorizedRecords None = new(null, null, null, null);
 
-    /// <summary>Returns a copy with the target key's records. A null record, marker or owner keeps the existing value.</summary>
+    /// <summary>Returns a copy with the target key's records. A null record, delete marker or owner ID keeps the existing value.</summary>
     public AuthorizedRecords WithTarget(ObjectRecord? record, ReadOnlyMemory<byte>? inlineBody, ObjectRecord? marker, string? requiredOwnerId) => this with
     {
         Object = record ?? Object,

@@ -4,7 +4,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// Streams the file in a form upload. The rest of the form is validated before the stream ends, so a truncated form or a second file stores nothing.
+/// Streams the file in a form upload. The rest of the form is validated before the stream ends, so nothing is stored if the form is
+/// truncated or has a second file.
 /// </summary>
 internal sealed class FormFile(MultipartBody body) : ReadOnlyStream
 {

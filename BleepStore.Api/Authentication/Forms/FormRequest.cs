@@ -12,7 +12,7 @@ namespace BleepStore.Api.Authentication.Forms;
 /// </summary>
 internal static class FormRequest
 {
-    // Policy conditions use these headers, so form fields must not override them.
+    // IAM and bucket policy conditions use these headers, so form fields must not override them.
     private static readonly string[] PreservedHeaders = ["User-Agent", "Referer", "Origin", "Expect", "x-amz-expected-bucket-owner", "amz-sdk-invocation-id"];
 
     // These fields identify the object or sign the form, and do not become headers.

@@ -22,7 +22,7 @@ internal sealed class PostForm
         EstimatedBytes = estimatedBytes;
     }
 
-    /// <summary>The fields before the file in the order sent, variables expanded.</summary>
+    /// <summary>The fields before the file in the order sent, with <c>${filename}</c> replaced by the file name.</summary>
     public ImmutableArray<FormField> Fields { get; }
 
     public FormFile File { get; }

@@ -8,7 +8,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>Manages access keys and protects the keys defined in the configuration.</summary>
+/// <summary>Manages access keys and prevents deletion of those defined in the configuration.</summary>
 internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, ConfiguredAccessKeys configured, TimeProvider time)
 {
     private const string AccessKeyAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -48,7 +48,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
             AccountId = account,
             PrincipalId = principal,
             DisplayName = request.DisplayName ?? existing?.DisplayName ?? accessKey,
-            // A key whose principal is the account has full account access, which allows the account's first key to be rotated.
+            // A key whose principal is the account has full account access, so it can replace the account's first key during rotation.
             IsAccountRoot = principal == account,
             Origin = CredentialOrigin.Admin,
             CreatedAt = time.GetUtcNow(),

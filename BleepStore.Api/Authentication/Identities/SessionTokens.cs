@@ -10,8 +10,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authentication.Identities;
 
 /// <summary>
-/// Encodes and decodes session tokens. Each contains the entire grant, encrypted and authenticated with the root key, so sessions need no stored
-/// state and cannot be forged. Thread-safe.
+/// Encodes and decodes session tokens. Each token contains the entire <see cref="SessionGrant"/>, encrypted and authenticated with the root
+/// key (the store's master encryption key). Sessions therefore need no stored state and cannot be forged. Thread-safe.
 /// </summary>
 internal sealed class SessionTokens(RootKey rootKey)
 {

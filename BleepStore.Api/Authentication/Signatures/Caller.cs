@@ -42,7 +42,7 @@ internal abstract record Caller
         /// <summary>The user name, or null for account roots and role sessions.</summary>
         public string? User { get; init; }
 
-        /// <summary>The ARN of the role or user behind a session. Policies that name it also apply to the session.</summary>
+        /// <summary>The ARN of the role or user behind a session. Policies that name this ARN also apply to the session.</summary>
         public string? IssuerArn { get; init; }
 
         /// <summary>The unique ID of the underlying user or role, or null for account roots.</summary>
@@ -51,7 +51,10 @@ internal abstract record Caller
         /// <summary>The session, or null for long-term credentials.</summary>
         public CallerSession? Session { get; init; }
 
-        /// <summary>The long-term key that signed the request or requested its session. Null for web identity sessions.</summary>
+        /// <summary>
+        /// The long-term access key that signed the request or, for temporary credentials, that was used to create the session. Null for
+        /// web identity sessions.
+        /// </summary>
         public SourceKey? SourceKey { get; init; }
 
         /// <summary>Values for <c>aws:PrincipalTag</c>. Session tags override user or role tags.</summary>

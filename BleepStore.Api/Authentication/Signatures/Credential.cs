@@ -8,7 +8,7 @@ namespace BleepStore.Api.Authentication.Signatures;
 /// <param name="AccountId">The account that the key belongs to.</param>
 /// <param name="DisplayName">The account's display name.</param>
 /// <param name="IsRoot">True for the server's configured root credentials.</param>
-/// <param name="Active">False for a disabled key, which returns the same error as an unknown key.</param>
+/// <param name="Active">False for a disabled key, which is rejected with the same error as an unknown key.</param>
 internal sealed record Credential(string AccessKey, string Secret, string AccountId, string DisplayName, bool IsRoot, bool Active)
 {
     /// <summary>Whether the key has full access to its account.</summary>
@@ -69,8 +69,11 @@ internal interface ICredentialLookup
     /// <summary>Returns the credential for an access key, or null if it does not exist.</summary>
     ValueTask<Credential?> FindAsync(string accessKey, CancellationToken cancellationToken);
 
-    /// <summary>Returns the credential in a session token, or null if its principal or parent key is no longer valid.</summary>
-    /// <exception cref="S3Exception">InvalidToken if the token belongs to another store or access key, or ExpiredToken.</exception>
+    /// <summary>
+    /// Returns the credential in a session token, or null if the session's principal, or the access key that created the session, is no
+    /// longer valid.
+    /// </summary>
+    /// <exception cref="S3Exception">InvalidToken if the token belongs to another store or access key. ExpiredToken if it has expired.</exception>
     ValueTask<Credential?> FindSessionAsync(string accessKey, string token, CancellationToken cancellationToken)
         => throw new S3Exception(S3Errors.InvalidToken);
 }

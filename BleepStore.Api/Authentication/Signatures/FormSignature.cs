@@ -34,7 +34,8 @@ internal sealed record FormSignature
 
     /// <summary>Verifies that the signature fields are either complete or all absent.</summary>
     /// <exception cref="S3Exception">
-    /// AccessDenied for an unsigned policy, InvalidToken for a token without a signature, InvalidArgument or InvalidRequest.
+    /// AccessDenied for an unsigned policy. InvalidToken for a token without a signature. InvalidArgument for a missing field or an
+    /// unsupported algorithm. InvalidRequest if the form uses SigV2 and SigV2 is disabled.
     /// </exception>
     public FormSignature Validate(SignatureV2Mode signatureV2)
     {

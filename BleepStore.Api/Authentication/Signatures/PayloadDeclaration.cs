@@ -28,8 +28,8 @@ internal readonly record struct PayloadDeclaration
     public required string Text { get; init; }
 
     /// <summary>
-    /// Returns true for <c>x-amz-content-sha256</c>, whose value is already in the canonical request. Streaming values must still be listed as
-    /// signed.
+    /// Returns true for <c>x-amz-content-sha256</c>, which need not be in the signed header list because its value is already in the
+    /// canonical request. A <c>STREAMING-*</c> value is the exception: the header must then be in the list.
     /// </summary>
     public static bool NeedsNoSignature(KeyValuePair<string, StringValues> header)
         => header.Key.Equals(HeaderName, StringComparison.OrdinalIgnoreCase)

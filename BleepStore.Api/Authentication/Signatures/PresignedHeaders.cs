@@ -5,8 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Promotes query parameters of a presigned URL to headers. SDKs move signed headers into the query so that the URL's user need not send them.
-/// Signatures, routing, policies and handlers then treat them as ordinary headers.
+/// Copies ("promotes") query parameters of a presigned URL into the request headers. SDKs move signed headers into the query so that the
+/// URL's user need not send them. Signatures, routing, policies and handlers then treat them as ordinary headers.
 /// </summary>
 internal static class PresignedHeaders
 {
@@ -32,7 +32,7 @@ internal static class PresignedHeaders
     public static bool IsHeader(string parameter)
         => !ExcludedHeaders.Contains(parameter) && (StandardHeaders.Contains(parameter) || IsAmz(parameter));
 
-    /// <summary>Merges promoted parameters with the request headers. Returns the original dictionary if there are none.</summary>
+    /// <summary>Merges promoted parameters with the request headers. Returns the original headers if no parameter is promoted.</summary>
     /// <param name="promotedNames">The names of the promoted parameters.</param>
     public static IHeaderDictionary Merge(IHeaderDictionary sent, S3Query query, out IReadOnlySet<string> promotedNames)
     {

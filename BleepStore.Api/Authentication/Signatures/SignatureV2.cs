@@ -16,7 +16,8 @@ internal readonly record struct SignatureV2Claim(string AccessKey, string Signat
 /// <summary>Parses and verifies legacy Signature Version 2. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTAuthentication.html</summary>
 internal static class SignatureV2
 {
-    // This extends AWS's published list, because an attacker could append an unsigned subresource to a presigned URL.
+    // This extends AWS's published list. Parameters that are not listed are not signed, so an attacker could append such a subresource to a
+    // presigned URL.
     private static readonly FrozenSet<string> SignedParameters = FrozenSet.ToFrozenSet(
     [
         "accelerate", "acl", "analytics", "attributes", "cors", "defaultObjectAcl", "delete", "encryption", "intelligent-tiering",
@@ -28,7 +29,7 @@ internal static class SignatureV2
     ]);
 
     /// <summary>Reads <c>Authorization: AWS AKID:signature</c>.</summary>
-    /// <exception cref="S3Exception">InvalidArgument, AccessDenied without a date, RequestTimeTooSkewed.</exception>
+    /// <exception cref="S3Exception">InvalidArgument, AccessDenied (no valid date), or RequestTimeTooSkewed.</exception>
     public static SignatureV2Claim ParseHeader(IncomingRequest request, DateTimeOffset now)
     {
         var authorization = request.Header("Authorization")!;

@@ -9,12 +9,12 @@ namespace BleepStore.Api.Authentication.Signatures;
 internal static class SignatureV4Header
 {
     /// <summary>Parses the header and validates its format, scope and timestamp.</summary>
-    /// <exception cref="S3Exception">AuthorizationHeaderMalformed, AccessDenied without a date, RequestTimeTooSkewed.</exception>
+    /// <exception cref="S3Exception">AuthorizationHeaderMalformed, AccessDenied (no valid date), or RequestTimeTooSkewed.</exception>
     public static SignatureV4Claim Parse(IncomingRequest request, string region, DateTimeOffset now)
         => ParseAny(request, region, now);
 
     /// <summary>Parses the header of an IAM or STS request without validating the service or region.</summary>
-    /// <exception cref="S3Exception">AuthorizationHeaderMalformed, AccessDenied without a date, RequestTimeTooSkewed.</exception>
+    /// <exception cref="S3Exception">AuthorizationHeaderMalformed, AccessDenied (no valid date), or RequestTimeTooSkewed.</exception>
     public static SignatureV4Claim ParseQuery(IncomingRequest request, DateTimeOffset now)
         => ParseAny(request, region: null, now);
 

@@ -12,7 +12,9 @@ internal static class SignatureV4Query
     private const int MaxLifetimeSeconds = 604_800;
 
     /// <summary>Parses the parameters and validates their format, scope and expiration.</summary>
-    /// <exception cref="S3Exception">AuthorizationQueryParametersError, AccessDenied when expired or not yet valid.</exception>
+    /// <exception cref="S3Exception">
+    /// AuthorizationQueryParametersError if a parameter is invalid. AccessDenied if the URL has expired or is not yet valid.
+    /// </exception>
     public static SignatureV4Claim Parse(IncomingRequest request, string region, DateTimeOffset now)
     {
         var parameters = Parameters.Of(request.Query);

@@ -47,7 +47,7 @@ internal static class SignedHeaderList
 
         if (missing is not null)
         {
-            // S3 omits the payload header from this list. Keep it if nothing else would explain the error.
+            // S3 does not name x-amz-content-sha256 in this error. Name it only if it is the only unsigned header.
             if (isPresigned && missing.Count > 1)
             {
                 missing.Remove(PayloadDeclaration.HeaderName);

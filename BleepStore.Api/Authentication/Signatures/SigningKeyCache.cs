@@ -6,8 +6,8 @@ using System.Text;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Caches derived signing keys, which cost four HMACs each. Holds two generations of about <paramref name="capacity"/> keys and drops the older when
-/// the newer fills. Changing a secret invalidates its entries.
+/// Caches derived signing keys, which cost four HMACs each. Holds two generations of about <paramref name="capacity"/> keys each. When the
+/// newer generation is full, the older one is dropped. Changing a secret invalidates its entries.
 /// </summary>
 internal sealed class SigningKeyCache(int capacity = 4096)
 {

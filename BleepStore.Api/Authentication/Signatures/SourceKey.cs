@@ -4,7 +4,10 @@ using System.Text;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>Identifies a long-term access key and its current secret. A session is valid only while its source key is active and unchanged.</summary>
+/// <summary>
+/// Identifies a long-term access key and its current secret. A session is valid only while the access key that created it is active and
+/// unchanged.
+/// </summary>
 /// <param name="AccessKey">The long-term access key.</param>
 /// <param name="CreatedAt">When the secret was set.</param>
 /// <param name="Fingerprint">A hash of the secret and <paramref name="CreatedAt"/>, so that restoring an old secret does not revive its sessions.</param>
@@ -18,7 +21,10 @@ internal sealed record SourceKey(string AccessKey, DateTimeOffset CreatedAt, str
         return new SourceKey(accessKey, createdAt, Convert.ToBase64String(hash, 0, FingerprintBytes));
     }
 
-    /// <summary>Returns whether a session was requested with this secret. Tokens from earlier releases have no fingerprint and are compared by issue time.</summary>
+    /// <summary>
+    /// Returns whether a session was requested with this secret. Tokens from earlier releases have no fingerprint; they match if they were
+    /// issued no earlier than <see cref="CreatedAt"/>.
+    /// </summary>
     public bool Issued(CallerSession session, string? fingerprint)
         => fingerprint is null ? session.IssuedAt.ToUnixTimeSeconds() >= CreatedAt.ToUnixTimeSeconds() : fingerprint == Fingerprint;
 

@@ -79,7 +79,7 @@ internal sealed partial class VerifiedRequest
         public async ValueTask<VerifiedRequest> VerifyFormAsync(VerifiedRequest request, PostForm form, CancellationToken cancellationToken)
         {
             var caller = await VerifySignerAsync(request, form.Signature, cancellationToken);
-            // Report a missing key before evaluating the policy.
+            // Report a missing object key before evaluating the policy.
             var put = FormRequest.Create(request.Incoming, form);
             var length = ContentLengthRange.Any;
             if (caller is Caller.Account)
@@ -145,7 +145,7 @@ internal sealed partial class VerifiedRequest
         {
             SignedHeaderList.Check(request, claim.SignedHeaders.Span, claim.IsPresigned);
 
-            // Parse after the signed header check so that an unsigned payload header is reported as unsigned, not invalid.
+            // Parse after the signed header check so that an unsigned x-amz-content-sha256 header is reported as unsigned, not invalid.
             var declared = payload ?? PayloadDeclaration.ForPresigned(request);
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = _signingKeys.Get(credential, claim.Credential.Date, options.Region, CredentialScope.Service);
@@ -160,7 +160,8 @@ internal sealed partial class VerifiedRequest
             SignatureV2.Check(request, claim, credential.Secret);
             var payload = PayloadDeclaration.ForV2OrAnonymous(request, claim.IsPresigned);
 
-            // Verify first so that an invalid SigV2 header gets the same error as in AWS regions that still support it.
+            // Reject SigV2 headers only after verifying them, so that an invalid signature gets the same error as in AWS regions that still
+            // support SigV2.
             if (!claim.IsPresigned && options.SignatureV2 != SignatureV2Mode.All)
             {
                 throw AuthMechanisms.NotSupported();
@@ -179,7 +180,8 @@ internal sealed partial class VerifiedRequest
                 throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey));
             }
 
-            // The listen address is validated at startup, but a reverse proxy can expose a loopback listener to remote clients.
+            // Checking the listen address at startup is not enough to protect the default secret, because a reverse proxy can expose a
+            // loopback listener to remote clients.
             if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && (request.RemoteAddress is null || !IPAddress.IsLoopback(request.RemoteAddress)))
             {
                 throw new S3Exception(S3Errors.AccessDenied.WithMessage(

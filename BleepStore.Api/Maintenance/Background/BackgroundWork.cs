@@ -4,8 +4,9 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Runs the orphan sweep, garbage collection, upload expiration, and lifecycle rules on the maintenance leader. None of them delays readiness, and a
-/// failed pass is retried at the next interval.
+/// Runs the orphan sweep (cleanup of blobs left by crashes), garbage collection, upload expiration, and lifecycle rules. They run only on
+/// the maintenance leader, the one server chosen for background work. No task delays readiness, and a failed pass is retried at the next
+/// interval.
 /// </summary>
 internal sealed partial class BackgroundWork(
     BlobSweeper sweeper,

@@ -7,8 +7,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Quarantines the blobs that a crash left without a reference, and deletes them when the quarantine ends. Quarantined blobs stay in place, so
-/// newer metadata that references them can still be restored.
+/// Finds orphans (blobs that a crash left unreferenced) and deletes them after a waiting period, the quarantine. Quarantined blobs are not
+/// moved, so they are still readable if an operator restores newer metadata that references them.
 /// </summary>
 internal sealed partial class BlobSweeper(
     IMetadataStore metadata,
@@ -24,7 +24,10 @@ internal sealed partial class BlobSweeper(
     private readonly OrphanScanner _scanner = new(metadata, storage, boot, ownership, time);
     private (uint OldestBoot, long Timestamp)? _lastUploadCleanup;
 
-    /// <summary>Runs one pass and returns the number of blobs deleted. The storage is listed only if a boot or a quarantine has ended.</summary>
+    /// <summary>
+    /// Runs one pass and returns the number of blobs deleted. The storage is listed only after a boot (one run of a server) has ended or a
+    /// quarantine has expired.
+    /// </summary>
     public async ValueTask<int> SweepAsync(CancellationToken cancellationToken)
     {
         if (!metadata.IsDurable || !storage.IsDurable)
@@ -47,7 +50,7 @@ internal sealed partial class BlobSweeper(
         var oldest = history.Running.Min();
         if (due.Count > 0 || _lastUploadCleanup is not { } last || last.OldestBoot != oldest || time.GetElapsedTime(last.Timestamp) >= AbandonedUploadInterval)
         {
-            // This call also waits for a killed process's in-flight requests to reach the provider.
+            // This call also waits for a killed process's in-flight requests to reach the cloud storage provider.
             await storage.RemoveUnfinishedAsync(boot.Node, oldest, cancellationToken);
             _lastUploadCleanup = (oldest, time.GetTimestamp());
         }

@@ -5,8 +5,8 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Background;
 
-/// <summary>A boot that has ended and may have left orphans.</summary>
-/// <param name="QuarantinedAt">When the sweep found its orphans; null if it has not been scanned yet.</param>
+/// <summary>A boot (one run of a server) that has ended and may have left orphans, which are blobs that the metadata does not reference.</summary>
+/// <param name="QuarantinedAt">When the sweep (<see cref="BlobSweeper"/>) found the boot's orphans. Null if it has not looked for them yet.</param>
 internal sealed record UnsweptBoot(NodeBoot Boot, DateTimeOffset? QuarantinedAt)
 {
     public static async ValueTask<UnsweptBoot> ReadAsync(IMetadataStore metadata, uint node, uint boot, CancellationToken cancellationToken) => new(
@@ -26,7 +26,8 @@ internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictiona
 {
     public static async ValueTask<BootHistory> ReadAsync(IMetadataStore metadata, NodeBoot current, CancellationToken cancellationToken)
     {
-        // Boots are read first, so a server that joins in between is never considered ended. A removed server cannot commit.
+        // Boots are read before servers, so a server that joins between the two reads is never considered ended. A server that was removed
+        // from the list can no longer commit, so its boot counts as ended.
         var boots = await metadata.ListBootsAsync(current.Node, cancellationToken);
         var (_, servers) = await metadata.ListServersAsync(cancellationToken);
         HashSet<uint> running = [current.Boot, .. servers.Select(server => server.Boot)];

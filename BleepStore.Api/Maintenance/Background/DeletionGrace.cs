@@ -5,8 +5,9 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Delays garbage collection so that a database recovered to an earlier point still finds its blobs. Garbage rows have a sequence number but no timestamp, so
-/// the metadata keeps a few checkpoints that map one to the other. They survive restarts and leader changes. Not thread-safe.
+/// Delays garbage collection so that a database recovered to an earlier point still finds its blobs. Garbage rows, which list the data to
+/// delete, have a commit sequence number but no timestamp. The metadata therefore keeps a few checkpoints that map sequence numbers to
+/// times. The checkpoints survive restarts and leader changes. Not thread-safe.
 /// </summary>
 internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, TimeProvider time)
 {
@@ -16,7 +17,7 @@ internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, Ti
     private long? _refreshedAt;
     private long _limit;
 
-    /// <summary>Returns the highest sequence whose garbage is at least one grace period old.</summary>
+    /// <summary>Returns the highest sequence number whose garbage is at least one grace period old.</summary>
     public async ValueTask<long> GetLimitAsync(CancellationToken cancellationToken)
     {
         if (period == TimeSpan.Zero)
@@ -38,7 +39,7 @@ internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, Ti
         var stored = await metadata.FindPropertyAsync(Property, cancellationToken);
         var (sequence, now) = (metadata.PublishedSequence, time.GetUtcNow());
 
-        // A checkpoint from the future was written while the clock was wrong and would block new ones.
+        // Ignore checkpoints dated in the future. They were written while the clock was wrong and would prevent new checkpoints.
         var checkpoints = (stored ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Parse).Where(point => point.Ticks <= now.UtcTicks).ToList();
         var expired = checkpoints.FindLastIndex(point => now.UtcTicks - point.Ticks >= period.Ticks);
         _limit = expired < 0 ? 0 : checkpoints[expired].Sequence;

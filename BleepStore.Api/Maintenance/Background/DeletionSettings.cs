@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>How long unneeded blobs are kept.</summary>
-/// <param name="Quarantine">The time between finding an orphan and deleting it.</param>
-/// <param name="GracePeriod">The minimum time between deleting or overwriting an object and deleting its blobs.</param>
+/// <param name="Quarantine">The time between finding an orphan (a blob that the metadata does not reference) and deleting it.</param>
+/// <param name="GracePeriod">The minimum time that an object's blobs are kept after the object is deleted or overwritten.</param>
 internal sealed record DeletionSettings(TimeSpan Quarantine, TimeSpan GracePeriod)
 {
     public static readonly DeletionSettings Default = new(TimeSpan.FromDays(7), TimeSpan.Zero);

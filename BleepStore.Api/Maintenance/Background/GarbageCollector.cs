@@ -10,8 +10,9 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Deletes the blobs listed in garbage rows once no reader uses them, and then deletes the rows. Deletion is idempotent, so a crash between the two
-/// steps is harmless. <see cref="GarbageScheduler"/> retries entries that are in use or could not be deleted.
+/// Processes garbage rows, the metadata entries that list data to delete. Deletes each row's blobs once no reader uses them, and then
+/// deletes the row. Deletion is idempotent, so a crash between the two steps is harmless. <see cref="GarbageScheduler"/> retries entries
+/// that are in use or could not be deleted.
 /// </summary>
 #pragma warning disable CA1001 // The semaphore never allocates a wait handle.
 internal sealed partial class GarbageCollector(
@@ -25,8 +26,8 @@ internal sealed partial class GarbageCollector(
     TimeProvider time,
     ILogger<GarbageCollector> logger)
 {
-    // Small enough to share a commit with request commands: batches of 256 rows stalled 3,000 PUT/s for half a second. The deletions of one batch run
-    // concurrently and share their fsync calls.
+    // A batch is committed together with client writes, so it must be small: batches of 256 rows stalled 3,000 PUT/s for half a second. The
+    // deletions of one batch run concurrently and share their fsync calls.
     private const int RowsPerCommand = 48;
 
     // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.
@@ -182,7 +183,9 @@ internal sealed partial class GarbageCollector(
         return await TryCollectPartsAsync(entry, held, listed, withManifest: false, cancellationToken);
     }
 
-    /// <summary>Deletes the parts of an upload that no reader uses. Returns false if any remain.</summary>
+    /// <summary>
+    /// Deletes an upload's parts, except those in <paramref name="keep"/>. Returns false if a deletion must wait, for example for a reader.
+    /// </summary>
     private async ValueTask<bool> TryCollectPartsAsync(
         GarbageEntry entry, HeldContents held, IReadOnlySet<int> keep, bool withManifest, CancellationToken cancellationToken)
     {

@@ -15,7 +15,7 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
     private static readonly TimeSpan RoundInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LongestRoundInterval = TimeSpan.FromMinutes(5);
 
-    // Entries that a reader has pinned individually. The active readers bound its size.
+    // Entries whose blob or upload a reader has pinned by id. The list stays small because it holds only data that is being read.
     private readonly List<GarbageEntry> _held = [];
     private (long Sequence, int Ordinal)? _seen;
     private (long Sequence, int Ordinal)? _round;
@@ -25,7 +25,7 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
     private TimeSpan _pause;
 
     /// <summary>Returns up to <paramref name="limit"/> entries that are not in use, and whether more may be available now.</summary>
-    /// <param name="upTo">The highest sequence that may be collected.</param>
+    /// <param name="upTo">Only garbage with a commit sequence number up to this value may be collected.</param>
     /// <param name="held">The content that readers are using.</param>
     public async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> NextAsync(long upTo, HeldContents held, int limit, CancellationToken cancellationToken)
     {

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Limits the memory that glibc's allocator retains. By default it creates eight arenas per CPU, and each keeps its peak size. Native allocations are
-/// too rare here for fewer arenas to cause contention.
+/// Limits the memory that glibc's allocator retains. By default, glibc creates eight arenas per CPU, and each keeps its peak size. This
+/// server makes few native allocations, so using fewer arenas causes no contention.
 /// </summary>
 internal static partial class NativeHeap
 {
@@ -13,8 +13,8 @@ internal static partial class NativeHeap
     [
         (-8, 2, "MALLOC_ARENA_MAX"),
 
-        // Unless they are set, glibc raises both thresholds dynamically up to 64 MB and keeps that much free in each arena. The trim threshold is
-        // eight times glibc's initial value, which made listings 5% slower.
+        // Unless the next two thresholds are set, glibc raises them dynamically up to 64 MB and keeps that much free in each arena. The
+        // trim threshold is eight times glibc's initial value, because listings were 5% slower with the initial value.
         (-3, 128 << 10, "MALLOC_MMAP_THRESHOLD_"),
         (-1, 1 << 20, "MALLOC_TRIM_THRESHOLD_"),
     ];

@@ -6,12 +6,12 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Background;
 
-/// <summary>One run of a server, and the range of blob ids that it writes.</summary>
+/// <summary>A boot (one run of a server) and the range of blob ids that it writes.</summary>
 /// <remarks>
-/// Boot numbers repeat when a store is rolled back or cloned, so each boot also starts its sequence at a random value. The metadata records that
-/// value, which lets the sweep recognize the blobs that this copy of the store wrote.
+/// Boot numbers repeat when a store is rolled back or cloned, so each boot also starts the sequence numbers of its blob ids at a random
+/// value. The metadata records that value, which lets <see cref="BlobSweeper"/> recognize the blobs that this copy of the store wrote.
 /// </remarks>
-/// <param name="SequenceBase">The sequence before the boot's first blob; 0 for boots of releases that did not randomize it.</param>
+/// <param name="SequenceBase">The sequence number before the boot's first blob; 0 for boots of releases that did not randomize it.</param>
 internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)
 {
     private const ulong RangeLength = 1UL << 40;
@@ -35,6 +35,9 @@ internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)
             new UpdateProperty { Time = now, Name = Property, Expected = null, Value = SequenceBase.ToString(CultureInfo.InvariantCulture) },
             cancellationToken);
 
-    /// <summary>Always false without a random base, because another copy of the store may have generated the same ids.</summary>
+    /// <summary>
+    /// Returns true if this boot wrote the blob. Always false if <see cref="SequenceBase"/> is 0, because another copy of the store may
+    /// have generated the same ids.
+    /// </summary>
     public bool Wrote(BlobId blob) => SequenceBase != 0 && blob.Node == Node && blob.Boot == Boot && unchecked(blob.Sequence - SequenceBase) < RangeLength;
 }

@@ -7,7 +7,10 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>A blob that the metadata does not reference and that no running server is about to commit.</summary>
-/// <param name="Writer">The boot of this store that left it behind; null for a foreign blob, which is never deleted automatically.</param>
+/// <param name="Writer">
+/// The boot (server run) that left the blob behind. Null if the blob may belong to another copy of the metadata; such a blob is never
+/// deleted automatically.
+/// </param>
 internal sealed record Orphan(StoredBlob Blob, UnsweptBoot? Writer);
 
 /// <summary>Finds orphans by comparing a listing of the storage with the metadata, in constant memory.</summary>
@@ -36,7 +39,9 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
         yield return await ClassifyAsync(batch, cancellationToken);
     }
 
-    /// <summary>Rules out a blob that was garbage collected after it was listed. A corrupt blob counts as present.</summary>
+    /// <summary>
+    /// Returns false if the blob no longer exists, as when it was garbage collected after being listed. A corrupt blob counts as present.
+    /// </summary>
     public static async ValueTask<bool> ExistsAsync(IObjectStorage storage, StoredBlob blob, CancellationToken cancellationToken)
     {
         try
@@ -59,7 +64,7 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
             return orphans;
         }
 
-        // A missing reference is final only after the blob's writer has ended and its queued writes have been applied.
+        // A blob can still gain a reference until the server that wrote it has stopped and that server's queued writes have been applied.
         var history = await BootHistory.ReadAsync(metadata, boot, cancellationToken);
         if (!ownership.Settings.IsReadOnly)
         {
@@ -77,7 +82,7 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
         return orphans;
     }
 
-    // Shared engines combine concurrent lookups into one round trip.
+    // Run the lookups concurrently, because metadata engines shared by several servers combine them into one round trip.
     private async ValueTask<List<StoredBlob>> FindUnreferencedAsync(List<StoredBlob> blobs, CancellationToken cancellationToken)
     {
         var owners = await Task.WhenAll(blobs.Select(blob => metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken).AsTask()));

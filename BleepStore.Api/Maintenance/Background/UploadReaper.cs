@@ -3,8 +3,8 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.Background;
 
-/// <summary>Aborts multipart uploads that have been idle for longer than the upload lease.</summary>
-/// <param name="lease">The maximum time since the last part. Zero disables expiration.</param>
+/// <summary>Aborts multipart uploads that have been idle for longer than <paramref name="lease"/>.</summary>
+/// <param name="lease">The maximum time since the last part was uploaded. Zero disables expiration.</param>
 internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, TimeProvider time)
 {
     private const int UploadsPerPass = 100;

@@ -18,13 +18,16 @@ internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEvent
     /// <summary>Determines when a write is acknowledged to the client.</summary>
     public WriteMode Consistency { get; init; }
 
-    /// <summary>Whether native events use the CloudEvents format.</summary>
+    /// <summary>Whether BleepStore's own events, as opposed to S3 notifications, use the CloudEvents format.</summary>
     public bool UsesCloudEvents { get; init; }
 
     public static readonly DeliverySettings None = new([], GlobalTarget: null, new DispatchSettings());
 }
 
-/// <summary>Delivers outbox events in the background. Stays idle if there are no targets, subscribers or pending events.</summary>
+/// <summary>
+/// Delivers events in the background from the outbox, the queue of undelivered events in the metadata. Stays idle if there are no targets,
+/// subscribers or pending events.
+/// </summary>
 internal sealed class EventDelivery : BackgroundService
 {
     private readonly DeliverySettings _settings;

@@ -3,12 +3,12 @@ using System.Threading.Channels;
 
 namespace BleepStore.Api.Maintenance.Events;
 
-/// <summary>A built-in target that streams events to connected subscribers without retaining them.</summary>
+/// <summary>A built-in target that streams events to connected subscribers. It does not retain events.</summary>
 internal sealed class LiveEvents : IEventSink
 {
     public const string Name = "live";
 
-    // A subscriber that falls further behind loses the oldest events.
+    // A subscriber that falls behind by more than this many events loses the oldest ones.
     private const int MaxBufferedEvents = 10_000;
 
     private readonly TaskCompletionSource _watched = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The JSON format of checks and findings, shared by the admin API and <c>--json</c>.</summary>
+/// <summary>The JSON format of integrity checks (scrub and fsck) and their findings, shared by the admin API and <c>--json</c>.</summary>
 internal static class CheckJson
 {
     // Escaping keeps each record on one line regardless of the object key.
@@ -45,7 +45,7 @@ internal static class CheckJson
 
     public static string SnapshotLine(string name, string target) => Write(new SnapshotView("snapshot", name, target));
 
-    /// <summary>Updates a local run from a server's <see cref="View"/> response and reports any new findings.</summary>
+    /// <summary>Updates the client's copy of a check from a server's <see cref="View"/> response and reports any new findings.</summary>
     public static void ApplyRemoteStatus(CheckRun run, JsonElement view, ref int reported)
     {
         foreach (var finding in view.GetProperty("findings").EnumerateArray().Skip(reported))

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The state of a check.</summary>
+/// <summary>The state of an integrity check (scrub or fsck).</summary>
 internal enum CheckState
 {
     Running,
@@ -132,10 +132,10 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 
 /// <summary>The totals of a check.</summary>
 /// <param name="Records">Objects and parts checked.</param>
-/// <param name="Blobs">Blobs and inline bodies read fully or partially.</param>
+/// <param name="Blobs">Blobs and inline bodies (object data stored in the metadata) that were read, in full or in part.</param>
 /// <param name="BytesRead">Plaintext bytes verified.</param>
 /// <param name="Damaged">Unrepaired corruption findings.</param>
 /// <param name="Repaired">Findings that were repaired.</param>
-/// <param name="Orphans">Orphaned blobs that remain in storage.</param>
+/// <param name="Orphans">Unreferenced blobs that remain in storage.</param>
 /// <param name="Skipped">Items skipped because of concurrent writes.</param>
 internal readonly record struct CheckTally(long Records, long Blobs, long BytesRead, long Damaged, long Repaired, long Orphans, long Skipped);

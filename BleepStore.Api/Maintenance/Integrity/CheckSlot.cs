@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Runs at most one check at a time and retains the latest result. Thread-safe.</summary>
+/// <summary>Runs at most one integrity check at a time and retains the latest result. Thread-safe.</summary>
 /// <param name="name"><c>scrub</c> or <c>fsck</c>.</param>
 /// <param name="onFinding">Invoked for each finding.</param>
 /// <param name="onCompleted">Invoked when a check ends.</param>

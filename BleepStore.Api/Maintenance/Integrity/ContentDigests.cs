@@ -14,7 +14,7 @@ internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
     /// <summary>The algorithm to compute along with MD5. Arbitrary if no checksum is stored.</summary>
     public ChecksumAlgorithm Algorithm => Checksum is null ? ChecksumAlgorithm.Crc32 : (ChecksumAlgorithm)Checksum.Algorithm;
 
-    /// <summary>Returns the digests of a single-segment object, or null for other objects.</summary>
+    /// <summary>Returns the digests of an object that is stored in one segment (one piece of data), or null for other objects.</summary>
     public static ContentDigests? Of(ObjectRecord record)
         => record is { UploadId: null, Segments.Length: 1 } ? new ContentDigests(Md5Of(record.ETag, record.Encryption), record.Checksum) : null;
 

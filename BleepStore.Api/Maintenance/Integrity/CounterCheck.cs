@@ -5,14 +5,14 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Compares a bucket's counters with the totals of its versions. The scan is not atomic, so a mismatch is reported only if no write occurred during
-/// it. On a continuously busy store, the bucket is skipped.
+/// Compares a bucket's stored object and byte counts with totals from a scan of its versions. The scan is not atomic, so a mismatch is
+/// reported only if no write occurred during it. On a continuously busy store, the bucket is skipped.
 /// </summary>
 internal sealed class CounterCheck(FsckScope scope)
 {
     private const int Attempts = 3;
 
-    // A query may see a command a moment before its sequence is published.
+    // A write can become visible to queries just before PublishedSequence advances, so wait before concluding that no write occurred.
     private static readonly TimeSpan PublishDelay = TimeSpan.FromMilliseconds(100);
 
     public static BucketCounters Add(BucketCounters sum, ListedVersion row)

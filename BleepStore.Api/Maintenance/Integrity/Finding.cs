@@ -21,13 +21,16 @@ internal enum FindingKind
     /// <summary>A record's size, parts or ETag are inconsistent.</summary>
     RecordInconsistent,
 
-    /// <summary>An object lists a part that has no row.</summary>
+    /// <summary>An object lists a part that has no metadata record.</summary>
     PartMissing,
 
     /// <summary>A part belongs to neither an active upload nor an object.</summary>
     PartStray,
 
-    /// <summary>A referenced blob has no owner row and could be mistaken for an orphan. Repairable.</summary>
+    /// <summary>
+    /// A referenced blob has no owner row (the index entry that maps a blob to its object or part), so it could be mistaken for an
+    /// unreferenced blob. Repairable.
+    /// </summary>
     OwnerMissing,
 
     /// <summary>A record references a blob owned by another record.</summary>
@@ -42,7 +45,7 @@ internal enum FindingKind
     /// <summary>A bucket's counters do not match its objects. Repairable.</summary>
     CountersWrong,
 
-    /// <summary>A blob that the metadata does not reference. This is not corruption, and a repair keeps it.</summary>
+    /// <summary>A blob that the metadata does not reference. This is not corruption, and a repair does not delete the blob.</summary>
     BlobOrphan,
 }
 

@@ -6,14 +6,17 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>Options for an fsck run.</summary>
-/// <param name="Boot">The current boot, or the next one when offline. Its unreferenced blobs may belong to in-flight writes.</param>
+/// <param name="Boot">
+/// The current boot (server run), or the next boot if no server is running. Unreferenced blobs from this boot may belong to in-flight
+/// writes.
+/// </param>
 /// <param name="IsDeep">Reads each blob in full instead of only its header and first and last bytes.</param>
 /// <param name="MayRepair">Applies repairs that cannot lose data. Requires exclusive access to the store.</param>
 internal sealed record FsckSettings(NodeBoot Boot, bool IsDeep = false, bool MayRepair = false);
 
 /// <summary>
-/// Checks metadata and storage for consistency in three phases: records, owner rows and stored blobs. Ignores differences caused by concurrent writes
-/// and deletes.
+/// Checks metadata and storage for consistency in three phases: object and part records, owner rows (which map each blob to its record),
+/// and stored blobs. Ignores differences caused by concurrent writes and deletes.
 /// </summary>
 internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, ObjectReader reader, ReaderRegistry readers, TimeProvider time)
 {

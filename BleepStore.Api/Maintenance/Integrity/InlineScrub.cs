@@ -5,7 +5,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Scrubs inline bodies. They have no owner rows, so this scans the object and part records.</summary>
+/// <summary>
+/// Verifies inline bodies (object data stored in the metadata). They are not in the blob index that <see cref="Scrubber"/> follows, so this
+/// class finds them by scanning the object and part records.
+/// </summary>
 internal sealed class InlineScrub(IMetadataStore metadata, StoreScanner scanner, SegmentProbe probe, bool withChecksums, CheckRun run)
 {
     public async ValueTask RunAsync(CancellationToken cancellationToken)

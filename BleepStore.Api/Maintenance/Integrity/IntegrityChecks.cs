@@ -6,8 +6,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Runs online checks: at most one scrub and one fsck at a time. A stopped scrub resumes from an in-memory checkpoint, which does not survive a
-/// restart.
+/// Runs integrity checks in a running server: scrub, which verifies all object data, and fsck, which compares metadata with storage. At
+/// most one of each runs at a time. A stopped scrub resumes from an in-memory checkpoint, which does not survive a restart.
 /// </summary>
 internal sealed partial class IntegrityChecks
 {

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>A segment and the object or part that references it.</summary>
+/// <summary>A segment (one stored piece of object data) and the object or part that references it.</summary>
 internal sealed record OwnedSegment(Segment Segment, ObjectRecord? Object, PartRecord? Part)
 {
     /// <summary>The encryption settings, or null if unencrypted.</summary>
@@ -13,7 +13,7 @@ internal sealed record OwnedSegment(Segment Segment, ObjectRecord? Object, PartR
     public ContentDigests? Digests => Object is { } record ? ContentDigests.Of(record) : Part is { } part ? ContentDigests.Of(part) : null;
 }
 
-/// <summary>Resolves owner rows to segments.</summary>
+/// <summary>Finds a blob's segment from its owner row, the index entry that maps the blob to its object or part.</summary>
 internal sealed class OwnedSegments(IMetadataStore metadata)
 {
     /// <summary>Returns null if the owning record is missing or no longer references the blob.</summary>

@@ -3,7 +3,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The second fsck phase: verifies that each owner row has a matching record or is pending garbage collection.</summary>
+/// <summary>
+/// The second fsck phase: checks the owner rows, which map each blob to its object or part. Each row must match a record, unless its blob
+/// is pending garbage collection.
+/// </summary>
 internal sealed class OwnerCheck(FsckScope scope)
 {
     private const int OwnersPerPage = 1000;
@@ -61,7 +64,8 @@ internal sealed class OwnerCheck(FsckScope scope)
 
         if (owner.UploadId is { } uploadId)
         {
-            // An upload started after the first phase has blobs only from the current boot.
+            // The first phase did not see uploads that started later. Their blobs all come from the current server run, which IsInFlight
+            // detects.
             return scope.ReachableUploads.Contains(uploadId) || scope.IsInFlight(new BlobId(owner.BlobId))
                 || await scope.Garbage.ContainsAsync(owner.BlobId, uploadId, cancellationToken)
                     ? null

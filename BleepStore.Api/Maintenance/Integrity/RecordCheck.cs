@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The first fsck phase: verifies every object and active upload, their owner rows and data, and the bucket counters.</summary>
+/// <summary>
+/// The first fsck phase: verifies every object and active upload, their data, their owner rows (which map each blob to its object or part),
+/// and the bucket counters.
+/// </summary>
 internal sealed class RecordCheck(FsckScope scope)
 {
     private readonly SegmentCheck _segments = new(scope);
@@ -76,7 +79,10 @@ internal sealed class RecordCheck(FsckScope scope)
         }
     }
 
-    /// <summary>Compares a completed upload's manifest with its object and part records. Both lists are sorted by part number.</summary>
+    /// <summary>
+    /// Compares a completed upload's manifest (its list of parts) with the object record and the part records. The manifest and the part
+    /// records are both sorted by part number.
+    /// </summary>
     private async ValueTask CheckPartsAsync(CheckSubject subject, ObjectRecord record, string uploadId, CancellationToken cancellationToken)
     {
         var listed = await ReadManifestAsync(subject, record, uploadId, cancellationToken);
@@ -148,7 +154,7 @@ internal sealed class RecordCheck(FsckScope scope)
     {
         if (!await scope.Garbage.ContainsAsync(UInt128.Zero, part.UploadId, cancellationToken))
         {
-            // Recheck, because garbage collection deletes the part before its garbage row.
+            // Recheck, because garbage collection may have just deleted the part and then the entry that scheduled its deletion.
             var subject = new CheckSubject(location, async ()
                 => await scope.Metadata.ListPartsAsync(part.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var current]
                     && current.PartNumber == part.PartNumber);

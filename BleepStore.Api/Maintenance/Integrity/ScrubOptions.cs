@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Settings for scheduled scrubs.</summary>
+/// <summary>Settings for scheduled scrubs, which read and verify all object data.</summary>
 internal sealed record ScrubOptions
 {
     /// <summary>The time between scrubs. Zero disables the schedule.</summary>

@@ -3,8 +3,8 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Starts a scrub every <c>scrub.interval</c>. The last run time is not persisted, so the first scrub starts within an hour of startup. Otherwise a
-/// frequently restarted server would never be scrubbed.
+/// Starts a scrub (a verification of all object data) every <c>scrub.interval</c>. The last run time is not persisted, so the first scrub
+/// starts within an hour of startup. If it waited a full interval, a frequently restarted server would never be scrubbed.
 /// </summary>
 internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options, Heartbeat heartbeat, TimeProvider time) : BackgroundService
 {

@@ -11,8 +11,8 @@ namespace BleepStore.Api.Maintenance.Integrity;
 internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums = false, UInt128? After = null);
 
 /// <summary>
-/// Reads and verifies all blobs in ID order, then all inline bodies, and reports corrupt objects. Only the blob being read is pinned against garbage
-/// collection. Unreferenced blobs are skipped.
+/// Reads and verifies all blobs in ID order, then all inline bodies (object data stored in the metadata), and reports corrupt objects. Only
+/// the blob being read is pinned against garbage collection. Unreferenced blobs are skipped.
 /// </summary>
 internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, ReaderRegistry readers, TimeProvider time)
 {
@@ -41,8 +41,8 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
                     run.CountRecord();
                     run.CountBlob();
                     var digests = settings.WithChecksums ? owned.Digests : null;
-                    // Recheck, so that data deleted or replaced concurrently is not reported. Check garbage first, because collection deletes part
-                    // rows before the garbage row.
+                    // Recheck, so that data deleted or replaced concurrently is not reported. Look for a pending deletion before looking
+                    // for the part, because garbage collection removes the part first and its pending deletion entry second.
                     if (await probe.ProbeWholeAsync(owned.Segment, owned.Encryption, digests, run, cancellationToken) is { } fault
                         && (owner.UploadId is null || !await garbage.ContainsAsync(owner, cancellationToken))
                         && await segments.FindAsync(owner, cancellationToken) is not null)

@@ -5,7 +5,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Verifies the total length, owner rows and data of a record's segments.</summary>
+/// <summary>
+/// Verifies a record's segments (its stored pieces of data): their total length, their content, and the owner rows that map each blob back
+/// to the record.
+/// </summary>
 internal sealed class SegmentCheck(FsckScope scope)
 {
     /// <summary>Checks a part and its segments.</summary>
@@ -30,7 +33,7 @@ internal sealed class SegmentCheck(FsckScope scope)
         }
     }
 
-    /// <summary>Checks a segment's data and, unless it is inline, its owner row.</summary>
+    /// <summary>Checks a segment's data and owner row. An inline segment is stored in the metadata and has no owner row.</summary>
     public async ValueTask CheckAsync(
         CheckSubject subject, Segment segment, EncryptionRecord? encryption, BlobOwner expected, CancellationToken cancellationToken)
     {

@@ -6,12 +6,12 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>An error found in a segment.</summary>
+/// <summary>An error found in a segment (one stored piece of object data).</summary>
 internal readonly record struct SegmentFault(FindingKind Kind, string Detail);
 
 /// <summary>
-/// Reads segments through the normal verified read path and returns errors instead of throwing. Encrypted data is authenticated if the store has the
-/// key. For SSE-C data, only the storage checksums are verified.
+/// Reads segments through the normal verified read path and returns errors instead of throwing. Encrypted data is authenticated if the
+/// store has the encryption key. For SSE-C data, only the storage checksums are verified.
 /// </summary>
 internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
 {

@@ -6,7 +6,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Scans the store in pages. Only the current page's blobs are pinned, so a slow caller does not block other garbage collection.</summary>
+/// <summary>
+/// Scans the store in pages. Only the current page's blobs are pinned, so a slow caller does not block garbage collection of other blobs.
+/// </summary>
 internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry readers)
 {
     private const int BucketsPerPage = 1000;

@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Verifies that each key's versions are ordered newest first, and that the newest is the current object unless it is a delete marker.</summary>
+/// <summary>
+/// Verifies that each object key's versions are ordered newest first, and that the newest is the current object unless it is a delete
+/// marker.
+/// </summary>
 internal sealed class VersionOrderCheck(FsckScope scope, BucketRecord bucket)
 {
     private ObjectRecord? _previous;

@@ -9,12 +9,15 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Lifecycle;
 
-/// <summary>A paged scan that applies one bucket's lifecycle rules. Each command revalidates its action when it commits.</summary>
+/// <summary>
+/// A paged scan that applies one bucket's lifecycle rules. Objects can change during the scan, so each action is validated again when it is
+/// committed.
+/// </summary>
 internal sealed class LifecycleScan
 {
     private const int PageRows = 250;
 
-    // Small enough to share a group commit with client requests.
+    // A batch is committed together with client writes, so it must be small to avoid delaying them.
     private const int RowsPerCommand = 48;
 
     private readonly IMetadataStore _metadata;
@@ -169,7 +172,9 @@ internal sealed class LifecycleScan
         Advance(_objectPrefixes, page.IsTruncated ? page.NextKeyMarker : null, page.NextVersionIdMarker);
     }
 
-    /// <summary>Expires a delete marker with no older versions, which is known only once the scan reaches the next key.</summary>
+    /// <summary>
+    /// Expires a delete marker that has no older versions. The scan knows that there are none only when it reaches the next object key.
+    /// </summary>
     private void EndKey(DateTimeOffset now)
     {
         if (_loneMarker is not null && LifecycleEvaluator.IsMarkerDue(_rules, _loneMarker, now, _calendar))

@@ -23,7 +23,7 @@ internal sealed class ImportProgress
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
-    /// <summary>One message for each key or bucket setting that failed to copy.</summary>
+    /// <summary>One message for each object key or bucket setting that failed to copy.</summary>
     public ConcurrentQueue<string> Failures { get; } = new();
 
     public void AddCopied(long bytes)
@@ -36,8 +36,9 @@ internal sealed class ImportProgress
 }
 
 /// <summary>
-/// Copies a bucket from an S3 server, preserving version order, metadata, tags, locks and timestamps. Each copy is verified against its source ETag,
-/// and versions that already exist are skipped. Multipart objects keep their part boundaries, so their ETags do not change.
+/// Copies a bucket from an S3 server, preserving version order, metadata, tags, Object Lock settings and timestamps. Each copy is verified
+/// against its source ETag, and versions that already exist are skipped. Multipart objects keep their part boundaries, so their ETags do
+/// not change.
 /// </summary>
 internal sealed class BucketImport
 {

@@ -9,7 +9,10 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>Validates a metadata export and loads its rows into a workspace. If another product wrote the export, only its buckets are loaded.</summary>
+/// <summary>
+/// Validates a metadata export and loads its rows into an <see cref="ImportWorkspace"/>. If another product wrote the export, only its
+/// buckets are loaded.
+/// </summary>
 internal sealed class ExportFile
 {
     private static readonly JsonSerializerOptions RecordOptions = CreateRecordOptions();

@@ -4,7 +4,10 @@ using System.Text.Json.Serialization;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>Reads ISO 8601 timestamps as other tools rewrite them: with a space for the <c>T</c>, or no colon in the offset. A missing offset means UTC.</summary>
+/// <summary>
+/// Reads ISO 8601 timestamps, including two variants that other tools produce: a space instead of the <c>T</c>, and no colon in the offset.
+/// A missing offset means UTC.
+/// </summary>
 internal sealed class ExportTimeConverter : JsonConverter<DateTimeOffset>
 {
     private static readonly string[] Formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK"];

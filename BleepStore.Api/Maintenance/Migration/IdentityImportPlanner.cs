@@ -6,7 +6,10 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>Plans the import of accounts, IAM identities, access keys and encryption keys. Secrets are rewrapped with the target's root key.</summary>
+/// <summary>
+/// Plans the import of accounts, IAM identities, access keys and encryption keys. Secrets are rewrapped with the target store's root key
+/// (its master encryption key).
+/// </summary>
 internal sealed class IdentityImportPlanner(ImportPlan plan)
 {
     public void Run()
@@ -71,7 +74,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     {
         var name = $"{identity.AccountId}/{identity.Name}";
 
-        // A user lists only the keys that exist after the import. An account root keeps its full list, which startup uses to find the root account.
+        // A user lists only the access keys that exist after the import. An account root keeps its full list, which startup uses to find
+        // the root account.
         var keys = identity.AccessKeys.Union((pair.Stored?.Record as IdentityRecord)?.AccessKeys ?? [], StringComparer.Ordinal)
             .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key) || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key))).ToList();
         if (keys.Count == 0 && plan.WasDeletedAtSource(pair, "identities", identity.CreatedAt))
@@ -86,7 +90,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     }
 
     /// <summary>
-    /// Returns the exported secret wrapped for the target, or the stored secret if the exported one is missing or identical. Unwrapping both verifies the root keys.
+    /// Returns the exported secret wrapped for the target, or the stored secret if the exported one is missing or identical. Both secrets
+    /// are unwrapped, so a wrong root key on either side causes an exception.
     /// </summary>
     private ReadOnlyMemory<byte> Rewrap(ReadOnlyMemory<byte> exported, ReadOnlyMemory<byte> stored, string context)
     {

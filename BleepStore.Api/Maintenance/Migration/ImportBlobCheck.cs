@@ -46,7 +46,7 @@ internal static class ImportBlobCheck
         }
         catch (BlobCorruptException e)
         {
-            // A corrupt blob may be repairable, so it keeps its metadata.
+            // A corrupt blob may be repairable, so treat it as present to keep its metadata.
             return !e.IsAbsent;
         }
     }

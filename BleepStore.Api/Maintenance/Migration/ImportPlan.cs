@@ -6,7 +6,7 @@ namespace BleepStore.Api.Maintenance.Migration;
 /// <summary>The options of a metadata import.</summary>
 /// <param name="Replace">Whether the export overwrites older rows in the database.</param>
 /// <param name="SkipMissing">Whether entries whose data is missing are left out instead of failing the import.</param>
-/// <param name="RootKey">The target's root key, or null if it has none yet.</param>
+/// <param name="RootKey">The target store's root key (its master encryption key), or null if it has none yet.</param>
 internal sealed record ImportOptions(bool Replace, bool SkipMissing, RootKey? RootKey);
 
 /// <summary>The inputs of import planning, and the rules that apply to every kind of row.</summary>
@@ -19,7 +19,7 @@ internal sealed record ImportPlan(ExportFile Export, ImportWorkspace Workspace, 
         => pair.Exported is null && Export.Sections.Contains(section) && createdAt < State.Baseline
             && (Export.ExportedAt > State.Baseline || (Export.ExportedAt == State.Baseline && State.Pending is not null));
 
-    /// <summary>Fails the import unless the operator allowed it to overwrite and remove rows.</summary>
+    /// <summary>Fails the import unless the operator passed <c>--replace</c>, which allows rows to be overwritten and removed.</summary>
     public void RequireReplace(string name)
     {
         if (!Options.Replace)

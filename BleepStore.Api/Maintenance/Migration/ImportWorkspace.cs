@@ -57,11 +57,11 @@ internal sealed class ImportWorkspace : IDisposable
     /// <summary>Lists all pairs of a kind. Current objects are listed as <see cref="SnapshotRowKind.Version"/>.</summary>
     public IEnumerable<RowPair> List(SnapshotRowKind kind) => Scan($"{SelectPairs} WHERE", kind, ReadPair);
 
-    /// <summary>Lists the pairs that belong to an upload id, or the pair with a bucket name or store key id.</summary>
+    /// <summary>Lists the pairs of a kind that match <paramref name="scope"/>: an upload id, a bucket name, or an encryption key id.</summary>
     public List<RowPair> List(SnapshotRowKind kind, string scope)
         => _database.Cached($"{SelectPairs} WHERE kind = ? AND scope = ?").Bind((long)kind).Bind(scope).All(int.MaxValue, ReadPair);
 
-    /// <summary>Sets the row that the database will hold. A pair without a result is left out or removed.</summary>
+    /// <summary>Sets the row that the database will hold. A pair without a result is not imported, and its stored row, if any, is removed.</summary>
     public void SetResult(RowPair pair, SnapshotRow result) => _database.Cached("UPDATE entries SET result = ? WHERE rowid = ?").Bind(_encoding.Encode(result)).Bind(pair.Id).Run();
 
     /// <summary>Lists the results that differ from what is stored, with their encoded sizes.</summary>
@@ -85,14 +85,14 @@ internal sealed class ImportWorkspace : IDisposable
 
     public bool AreEqual(SnapshotRow left, SnapshotRow right) => _encoding.Encode(left).ToArray().AsSpan().SequenceEqual(_encoding.Encode(right));
 
-    /// <summary>Returns the name under which a segment is listed in a set.</summary>
+    /// <summary>Returns the name under which a segment (one stored piece of object data) is listed in a set.</summary>
     public static string NameOf(Segment segment) => string.Create(CultureInfo.InvariantCulture, $"{segment.BlobId:x32}");
 
     public void Dispose() => _database.Dispose();
 
     private bool TryAdd(ImportedRow imported, string sql)
     {
-        // Bucket ids and "current" depend on the database, so they are excluded from comparisons.
+        // Comparisons ignore bucket ids and whether a version is current, because both can differ between databases.
         var row = imported.Row with { BucketId = 0 };
         (string Scope, string Name, SnapshotRow Row) entry = row.Record switch
         {

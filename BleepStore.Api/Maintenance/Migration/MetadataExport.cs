@@ -13,7 +13,7 @@ namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>The options of a metadata export.</summary>
 /// <param name="Sections">The sections to write, or empty for all.</param>
-/// <param name="RootKey">The key that unwraps secrets for the file, or null to omit them.</param>
+/// <param name="RootKey">The root key (the store's master encryption key), used to decrypt secrets for the export. Null to omit secrets.</param>
 internal sealed record ExportSettings(IReadOnlyCollection<string> Sections, RootKey? RootKey);
 
 /// <summary>
@@ -61,7 +61,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         json.WriteNumber(PrecisionField, PrecisionValue);
         if (settings.RootKey is { } rootKey)
         {
-            // A target with a different root key needs this one to rewrap the encryption keys.
+            // If the importing store has a different root key, it needs this root key to rewrap the encryption keys.
             json.WriteString("root_key", rootKey.ToHex());
         }
 

@@ -9,15 +9,17 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>
-/// Imports an export in two phases. Planning compares the export, the database and the storage without changing anything. Applying takes many
-/// transactions, so it marks the database as incomplete until the last one. An interrupted import is finished by planning and applying again.
+/// Imports an export in two phases. Planning compares the export, the database and the storage without changing anything. Applying takes
+/// many transactions, so it marks the database as incomplete until the last transaction commits. An interrupted import is finished by
+/// planning and applying again.
 /// </summary>
 internal sealed class MetadataImport
 {
     private const int RowsPerCommand = 500;
     private const int BytesPerCommand = 512 << 10;
 
-    // Parts are written and removed before their object: a stored version always has its parts, and a repeated import can still find the rest of a half-removed one.
+    // Parts are written before their object, so an imported version always has its parts. They are also removed before their object, so a
+    // repeated import can still find the remaining parts of a half-removed version.
     private static readonly SnapshotRowKind[] RemovalOrder =
     [
         SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
@@ -100,7 +102,8 @@ internal sealed class MetadataImport
             await _metadata.ExecuteAsync(new RemoveStaleRows { Time = now, Rows = batch }, cancellationToken);
         }
 
-        // Versions written later must sort after every imported one and after the baseline, even if this host's clock is behind.
+        // Versions written later must sort after every imported one and after the baseline (see ImportState), even if this host's clock is
+        // behind.
         var numbers = new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(Math.Max(_lastOrder, baseline?.UtcTicks ?? 0), LastBucketId: 0));
         foreach (var batch in Batch(WriteOrder.SelectMany(_plan.Workspace.ListWrites).Append((new ImportedRow("", numbers), 0))))
         {
@@ -129,7 +132,8 @@ internal sealed class MetadataImport
             {
                 while (await _metadata.ExecuteAsync(new ExpandDeletedBucket { Time = _plan.Now, BucketId = entry.BucketId }, cancellationToken) > 0)
                 {
-                    // The deleted bucket's uploads become garbage rows of their own, which a later page returns.
+                    // Each call schedules more of the deleted bucket's uploads for deletion. The outer loop reads those entries in a later
+                    // page.
                 }
             }
 
@@ -139,7 +143,7 @@ internal sealed class MetadataImport
         }
     }
 
-    // Garbage of the kind UnlistedParts stays if the upload is completed, because it spares the parts in the manifest.
+    // An UnlistedParts entry of a completed upload need not be canceled, because it deletes only parts that the object does not use.
     private bool IsInUse(GarbageEntry entry) => entry switch
     {
         { Segment: { } segment } => _plan.Workspace.Contains(ImportSet.UsedBlob, ImportWorkspace.NameOf(segment)),

@@ -17,7 +17,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
 
     private ImportWorkspace Workspace => plan.Workspace;
 
-    /// <summary>Plans all rows and returns the highest order of any version.</summary>
+    /// <summary>Plans all rows and returns the highest <see cref="ObjectRecord.Order"/> (version sort key) of any version.</summary>
     public long Run(CancellationToken cancellationToken)
     {
         var lastOrder = 0L;
@@ -107,7 +107,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
             return plan.Choose(pair.Exported with { Record = locked }, pair.Stored, name);
         }
 
-        // Two writes compete for the key's null version. The later one wins.
+        // The export and the database hold different objects as this key's null version. The one written later wins.
         var isExportNewer = exported.Order > stored.Order;
         if ((isExportNewer ? stored : exported).Lock.ForbidsRemoval(plan.Now, bypassesGovernance: false))
         {
@@ -125,7 +125,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
         return isExportNewer ? pair.Exported : pair.Stored;
     }
 
-    /// <summary>Adds the manifest and parts of a multipart object. Returns false if any are missing.</summary>
+    /// <summary>Adds the manifest (part list) and part records of a multipart object. Returns false if any are missing.</summary>
     private bool TryAddParts(ObjectRecord version, bool preferStored, List<(RowPair Pair, SnapshotRow Row)> rows)
     {
         var chunks = List(SnapshotRowKind.ManifestChunk);

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>Writes snapshot rows to an empty store in batches.</summary>
+/// <summary>Writes the rows of a metadata snapshot to an empty store in batches.</summary>
 internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
 {
     private const int RowsPerCommand = 400;

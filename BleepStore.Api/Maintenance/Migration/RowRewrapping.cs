@@ -6,7 +6,9 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>Rewraps secret keys and store keys for a store with a different root key.</summary>
+/// <summary>
+/// Re-encrypts secret access keys and store-managed encryption keys for a store that has a different root key (master encryption key).
+/// </summary>
 internal static class RowRewrapping
 {
     /// <summary>Returns the row with its secret wrapped by the target's root key.</summary>

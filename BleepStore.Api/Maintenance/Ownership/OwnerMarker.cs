@@ -4,9 +4,12 @@ using System.Text.Json.Serialization;
 
 namespace BleepStore.Api.Maintenance.Ownership;
 
-/// <summary>One step in the shared history of a database and its storage. The default value represents storage without an owner file.</summary>
-/// <param name="Generation">Increases with every renewal.</param>
-/// <param name="Nonce">A random value that distinguishes forks of the same generation.</param>
+/// <summary>
+/// A value stored in both the metadata database and the storage's owner file (<c>owner.json</c>) to show that the two belong together. The
+/// default value represents storage without an owner file.
+/// </summary>
+/// <param name="Generation">Increases each time the token is replaced.</param>
+/// <param name="Nonce">A random value that distinguishes tokens when two copies of a database reach the same generation.</param>
 internal readonly record struct OwnershipToken(long Generation, string? Nonce)
 {
     public static OwnershipToken Create(long generation) => new(generation, RandomNumberGenerator.GetHexString(16, lowercase: true));

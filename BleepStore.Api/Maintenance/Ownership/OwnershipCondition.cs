@@ -1,6 +1,9 @@
 namespace BleepStore.Api.Maintenance.Ownership;
 
-/// <summary>Reports an ownership mismatch in <c>/health</c>. The cause can contain paths, so only the log and the admin API show it.</summary>
+/// <summary>
+/// Reports in <c>/health</c> when the metadata and the storage do not belong together. The cause can contain paths, so only the log and the
+/// admin API show it.
+/// </summary>
 internal sealed class OwnershipCondition(StorageOwnership ownership) : IHealthCondition
 {
     public string Name => "storage_ownership";

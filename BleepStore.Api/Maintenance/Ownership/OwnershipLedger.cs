@@ -4,12 +4,15 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.Ownership;
 
-/// <summary>What the metadata expects to find in one owner file.</summary>
+/// <summary>The ownership tokens that the metadata accepts in one owner file (the storage's <c>owner.json</c>).</summary>
 /// <param name="Tokens">The accepted tokens, oldest first.</param>
-/// <param name="Conflict">An unknown token that a cluster node found on its disk. It suspends deletion on every node.</param>
+/// <param name="Conflict">An unknown token that a cluster node found on its disk. While this value is set, no node deletes blobs.</param>
 internal sealed record LedgerSlot(OwnershipToken[] Tokens, OwnershipToken? Conflict = null);
 
-/// <summary>The metadata's side of storage ownership: one slot for shared storage, or one per node in a cluster with local disks.</summary>
+/// <summary>
+/// Stores the accepted ownership tokens in the metadata. There is one slot for shared storage, or one per node in a cluster with local
+/// disks.
+/// </summary>
 internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time)
 {
     public const string Property = "ownership";
@@ -17,7 +20,7 @@ internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time
     public async ValueTask<Dictionary<string, LedgerSlot>> ReadAsync(CancellationToken cancellationToken)
         => Parse(await metadata.FindPropertyAsync(Property, cancellationToken));
 
-    /// <summary>Applies a change atomically. It runs again if another server updated the ledger first.</summary>
+    /// <summary>Applies a change atomically. <paramref name="change"/> is called again if another server updated the ledger first.</summary>
     public async ValueTask UpdateAsync(Action<Dictionary<string, LedgerSlot>> change, CancellationToken cancellationToken)
     {
         while (true)
@@ -42,7 +45,7 @@ internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time
         }
         catch (JsonException)
         {
-            // An empty ledger matches no owner file, so deletion stops until an operator claims the storage.
+            // An empty ledger matches no owner file, so no blobs are deleted until an operator runs 'bleepstore storage claim'.
             return [];
         }
     }

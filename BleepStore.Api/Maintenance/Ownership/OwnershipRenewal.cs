@@ -3,7 +3,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Ownership;
 
-/// <summary>Advances the ownership token after writes and at shutdown, and logs when ownership is lost or regained.</summary>
+/// <summary>
+/// Renews the ownership token, a value stored in both the metadata and the storage to show that they belong together. Renewal happens after
+/// writes and at shutdown. Also logs when ownership is lost or regained.
+/// </summary>
 internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobIdSource ids, TimeProvider time, ILogger<OwnershipRenewal> logger)
     : BackgroundService, IRequestObserver
 {
@@ -11,7 +14,8 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
-    // Providers charge per request and limit the write rate of one object. In a cluster, every renewal is two Raft commits.
+    // Remote and cluster storage renew less often. Cloud providers charge per request and limit the write rate of one object. In a cluster,
+    // every renewal is two Raft commits.
     private static readonly TimeSpan SharedInterval = TimeSpan.FromSeconds(5);
 
     // Limits how long a physical copy of an idle database is indistinguishable from the original.
@@ -82,7 +86,7 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
         }
         catch (Exception e)
         {
-            // Deletion verifies ownership independently, so a failure here must not stop the server.
+            // Ownership is verified again before any blob is deleted, so a failure here must not stop the server.
             if (renew)
             {
                 _hasWrites = true;
@@ -120,7 +124,7 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
         [LoggerMessage(1212, LogLevel.Warning, "Storage ownership mismatch: {Reason}")]
         public static partial void Mismatch(ILogger logger, string reason);
 
-        [LoggerMessage(1214, LogLevel.Information, "Storage ownership confirmed; deletion has resumed")]
+        [LoggerMessage(1214, LogLevel.Information, "Storage ownership confirmed; garbage collection has resumed")]
         public static partial void Confirmed(ILogger logger);
 
         [LoggerMessage(1215, LogLevel.Warning, "Failed to check or renew storage ownership; retrying: {Reason}")]

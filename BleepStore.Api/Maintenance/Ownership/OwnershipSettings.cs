@@ -4,21 +4,27 @@ namespace BleepStore.Api.Maintenance.Ownership;
 /// <param name="Storage">The location of the storage: a canonical path or a provider URL.</param>
 internal sealed record OwnershipSettings(DatabaseIdentity Database, string Storage)
 {
-    /// <summary>True if the storage is at a provider, where several servers write the owner file and writes can arrive out of order.</summary>
+    /// <summary>
+    /// True if the storage is at a cloud provider, where several servers write the owner file (<c>owner.json</c>) and writes can arrive out
+    /// of order.
+    /// </summary>
     public bool IsRemote { get; init; }
 
-    /// <summary>The node id if the storage is one node's replicas in a cluster.</summary>
+    /// <summary>In a cluster with local disks, the id of the node whose replicas this storage holds; otherwise, null.</summary>
     public string? ReplicaOf { get; init; }
 
     /// <summary>The embedded database that is being converted to a cluster during this start.</summary>
     public DatabaseIdentity? Predecessor { get; init; }
 
-    /// <summary>True if the storage recorded a boot that the metadata does not know. This is the only evidence in stores that have no token yet.</summary>
+    /// <summary>
+    /// True if the storage recorded a boot (server run) that the metadata has no record of. Until a store has an ownership token, this is
+    /// the only sign that its metadata is outdated.
+    /// </summary>
     public bool HasUnknownBoots { get; init; }
 
     public bool IsReadOnly { get; init; }
 
-    /// <summary>Explains why the marker is not this database's, or returns null if it is.</summary>
+    /// <summary>Explains why the owner file does not match this database, or returns null if it matches.</summary>
     public string? FindMismatch(OwnerMarker marker, OwnershipToken[] accepted)
     {
         if (marker.Token == OwnerMarker.Unreadable)
@@ -43,13 +49,17 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
             return $"The storage belongs to another database ({marker.Database.Path ?? marker.Database.Id}).";
         }
 
-        // A moved database leaves nothing behind. A copy that has its own copy of the storage is an independent store.
+        // If the recorded database still exists at another path, this database was copied from it, not moved. That is allowed only if the
+        // storage was copied too, which makes an independent store.
         return marker.Storage == Storage && marker.Database.Path is { } original && Path.Exists(original) && CanonicalPath.Of(original) != Database.Path
             ? $"The storage belongs to the database at {original}, which still exists."
             : null;
     }
 
-    /// <summary>An outdated replica is accepted because cluster repair brings it up to date.</summary>
+    /// <summary>
+    /// Returns true if the token is accepted. A cluster node's disk may also have an older token, because repair brings that disk up to
+    /// date.
+    /// </summary>
     public bool Accepts(OwnershipToken token, OwnershipToken[] accepted)
         => accepted.Contains(token) || (ReplicaOf is not null && IsOlder(token, accepted));
 

@@ -6,7 +6,9 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>
-/// Proves that the metadata is the current owner of the storage, which is the precondition for deleting blobs (ADR 24). Thread-safe.
+/// Proves that the metadata is the current owner of the storage, which is the precondition for deleting blobs (ADR 24). The proof is a
+/// token in the storage's owner file (<c>owner.json</c>) that must also be in the ledger, the metadata's list of accepted tokens.
+/// Thread-safe.
 /// </summary>
 /// <param name="file">The owner file; null if the metadata or the storage does not outlive the process.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
@@ -29,11 +31,14 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
     /// <summary>The cause and remedy if the last check failed; otherwise null.</summary>
     public string? Mismatch => _mismatch is { } cause ? $"{cause} {Remedy}" : null;
 
-    /// <summary>For in-memory stores, which cannot be stale or copied.</summary>
+    /// <summary>Creates an instance that skips all checks. Use it for in-memory stores, which cannot be stale or copied.</summary>
     public static StorageOwnership Untracked(IMetadataStore metadata)
         => new(metadata, file: null, new OwnershipSettings(new DatabaseIdentity(Id: null, Path: null), "memory"), TimeProvider.System);
 
-    /// <summary>Records the initial state of a pairing. Call it before starting a boot, which erases the evidence that this depends on.</summary>
+    /// <summary>
+    /// Sets up the ledger for storage that has no owner file yet. Call this before recording a new boot (server run), because that erases
+    /// the evidence for <see cref="OwnershipSettings.HasUnknownBoots"/>.
+    /// </summary>
     /// <param name="isNewStorage">True if the storage is empty and this store may initialize it.</param>
     public ValueTask<bool> InitializeAsync(bool isNewStorage, CancellationToken cancellationToken) => ExclusivelyAsync(
         async () =>
@@ -56,7 +61,9 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
     public ValueTask<bool> VerifyAsync(CancellationToken cancellationToken)
         => ExclusivelyAsync(async () => await CheckAsync(cancellationToken) is not null, cancellationToken);
 
-    /// <summary>Advances the token, which makes every existing copy of the metadata stale. Returns false, without doing so, on a mismatch.</summary>
+    /// <summary>
+    /// Replaces the token, which makes every existing copy of the metadata stale. On a mismatch, keeps the token and returns false.
+    /// </summary>
     public ValueTask<bool> RenewAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
         async () => await CheckAsync(cancellationToken) is { } marker && await AdvanceAsync(marker, cancellationToken), cancellationToken);
 
@@ -69,7 +76,8 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                 return true;
             }
 
-            // Another copy of the metadata may reference blobs from any known boot, so those boots must never be swept.
+            // Another copy of the metadata may reference blobs from any known boot. Mark those boots as already swept, so that their blobs
+            // are never deleted as orphans.
             foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);
@@ -92,10 +100,11 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         },
         cancellationToken);
 
-    /// <summary>Updates <see cref="Mismatch"/>. Returns the marker only if there is no mismatch.</summary>
+    /// <summary>Updates <see cref="Mismatch"/>. Returns the owner file's contents, or null on a mismatch.</summary>
     private async ValueTask<OwnerMarker?> CheckAsync(CancellationToken cancellationToken)
     {
-        // Tokens are written to the ledger first. Reading the owner file first keeps a concurrent renewal from looking like a mismatch.
+        // A renewal writes the ledger and then the owner file. Reading them in the opposite order keeps a concurrent renewal from looking
+        // like a mismatch.
         var marker = await ReadMarkerAsync(cancellationToken);
         var slots = await _ledger.ReadAsync(cancellationToken);
         var mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));
@@ -120,7 +129,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         OwnershipToken? ConflictIn(Dictionary<string, LedgerSlot> ledger) => settings.Accepts(marker.Token, TokensOf(ledger, marker)) ? null : marker.Token;
     }
 
-    // The ledger accepts both tokens while the owner file is replaced, so a crash at any point is not a mismatch.
+    // The ledger accepts both the old and the new token while the owner file is replaced, so a crash at any point causes no mismatch.
     private async ValueTask<bool> AdvanceAsync(OwnerMarker marker, CancellationToken cancellationToken)
     {
         OwnershipToken next = default;

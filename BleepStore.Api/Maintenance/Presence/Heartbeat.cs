@@ -8,9 +8,10 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Maintenance.Presence;
 
 /// <summary>
-/// Exchanges heartbeats and active reader information between servers that share a store, and tracks which server is the maintenance leader. A server
-/// that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and its writes are fenced; its leadership lease expires before that. A standalone
-/// server is always the leader and sends no heartbeats.
+/// Exchanges heartbeats and active reader information between servers that share a store, and tracks which server is the maintenance
+/// leader, the one that runs background work. A server that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no
+/// longer commit writes. Its leadership lease expires before the eviction. A standalone server is always the leader and sends no
+/// heartbeats.
 /// </summary>
 internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger) : BackgroundService
 {
@@ -108,7 +109,7 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     private async Task SendHeartbeatAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        // Read the oldest sequence before the pinned blobs, in the same order as the garbage collector.
+        // Read the oldest reader's sequence number before the pinned blobs, in the same order as the garbage collector.
         var oldest = readers.OldestHere(metadata.PublishedSequence);
         var (blobs, uploads) = readers.NamedHere(ref oldest);
         var role = await metadata.ExecuteAsync(

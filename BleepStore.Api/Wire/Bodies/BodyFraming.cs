@@ -18,7 +18,7 @@ internal abstract class BodyFraming(Stream source) : IDisposable
     {
     }
 
-    /// <summary>Reads from the connection. No read occurs before the first call, so <c>100 Continue</c> is sent only when the body is needed.</summary>
+    /// <summary>Reads from the connection. Nothing is read ahead of this call, so <c>100 Continue</c> is sent only when the body is needed.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     protected async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {

@@ -20,7 +20,7 @@ internal sealed record BodyRequirements(long MaxLengthBytes)
     /// <summary>The checksum algorithm required by the multipart upload, if any.</summary>
     public ChecksumAlgorithm? Algorithm { get; init; }
 
-    /// <summary>Whether to always compute CRC64NVME. Used for parts of uploads that specify no algorithm.</summary>
+    /// <summary>Whether to always compute CRC64NVME. Used for a part if its multipart upload specifies no algorithm.</summary>
     public bool WantsCrc64Nvme { get; init; }
 
     /// <summary>Whether the client must send a checksum using <see cref="Algorithm"/>, as required for composite checksums.</summary>

@@ -5,7 +5,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>The length and digests declared in the request headers, which are verified on the final read.</summary>
+/// <summary>The length and digests declared in the request headers. The body is verified against them on its final read.</summary>
 internal sealed record ExpectedDigests
 {
     private const string DecodedLengthHeader = "x-amz-decoded-content-length";

@@ -3,15 +3,17 @@ namespace BleepStore.Api.Wire.Bodies;
 /// <summary>Specifies how a request body is verified against the request signature.</summary>
 internal abstract record PayloadMode
 {
-    /// <summary>The body's SHA-256 was signed (32 bytes) and is checked at its last read.</summary>
+    /// <summary>The signature covers the body's 32-byte SHA-256 hash, which is verified on the final read.</summary>
     public sealed record SignedHash(ReadOnlyMemory<byte> Sha256) : PayloadMode;
 
     /// <summary>The body is not signed: UNSIGNED-PAYLOAD, presigned or anonymous.</summary>
     public sealed record Unsigned : PayloadMode;
 
-    /// <summary>STREAMING-AWS4-HMAC-SHA256-PAYLOAD, …-TRAILER with <paramref name="HasTrailer"/>: every chunk is signed.</summary>
+    /// <summary>
+    /// Every chunk is signed: STREAMING-AWS4-HMAC-SHA256-PAYLOAD, or its -TRAILER variant if <paramref name="HasTrailer"/> is true.
+    /// </summary>
     public sealed record StreamingSigned(IChunkVerifier Signatures, bool HasTrailer) : PayloadMode;
 
-    /// <summary>STREAMING-UNSIGNED-PAYLOAD-TRAILER: framed in chunks without signatures, a checksum in the trailer.</summary>
+    /// <summary>STREAMING-UNSIGNED-PAYLOAD-TRAILER: the body is sent in unsigned chunks, with a checksum in the trailer.</summary>
     public sealed record StreamingUnsignedTrailer : PayloadMode;
 }

@@ -6,8 +6,9 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Shrinks a long message to 16 bytes with the same remainder by carry-less multiplication, four lanes at a time. Based on V. Gopal et al.,
-/// "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", Intel 2009; reflected as in its section on bit order.
+/// Uses carry-less multiplication to reduce a long message to 16 bytes that have the same CRC remainder. Processes four 16-byte lanes at a
+/// time. Based on V. Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", Intel 2009. Bits are
+/// reflected, as described in the paper's section on bit order.
 /// </summary>
 internal sealed class CarrylessFolding
 {
@@ -19,7 +20,7 @@ internal sealed class CarrylessFolding
     private readonly Vector128<ulong> _by128Bits;
 
     /// <summary>Computes the folding constants for a polynomial.</summary>
-    /// <param name="powerOfX">x to that power modulo the polynomial, the coefficient of x^j at bit 63 - j.</param>
+    /// <param name="powerOfX">Given n, returns x^n modulo the polynomial, with the coefficient of x^j at bit 63 - j.</param>
     public CarrylessFolding(Func<ulong, ulong> powerOfX)
     {
         // Multiplying reflected operands adds a factor of x, so subtract one from each exponent.

@@ -88,7 +88,7 @@ internal sealed class CrcPolynomial
         return state;
     }
 
-    // Processors without carry-less multiplication may still have an instruction for this one polynomial.
+    // Processors without carry-less multiplication may still have an instruction for CRC32C.
     private static ulong UpdateByInstruction(uint state, ReadOnlySpan<byte> data)
     {
         while (data.Length >= 8)

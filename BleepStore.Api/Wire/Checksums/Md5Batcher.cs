@@ -4,15 +4,16 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Hashes several bodies at once with SIMD. A single MD5 is inherently sequential, but one MD5 per lane takes little longer than one alone. When
-/// active bodies outnumber CPUs, buffers wait briefly to fill a batch; otherwise they are hashed immediately.
+/// Hashes several bodies at once with SIMD. A single MD5 is inherently sequential, but computing several in parallel, one per vector lane,
+/// takes only slightly longer than computing one. When active bodies outnumber CPUs, buffers wait briefly to fill a batch; otherwise they
+/// are hashed immediately.
 /// </summary>
 internal sealed class Md5Batcher
 {
     /// <summary>The maximum time to wait for a batch to fill.</summary>
     public static readonly TimeSpan MaxBatchDelay = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>The number of buffers that bypass batching after a batch times out nearly empty, which indicates slow uploads.</summary>
+    /// <summary>A batch that times out nearly empty indicates slow uploads. This many subsequent buffers are then hashed without batching.</summary>
     public const int BypassCountAfterTimeout = 64;
 
     private readonly Lock _lock = new();

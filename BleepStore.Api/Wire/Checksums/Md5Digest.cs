@@ -112,7 +112,7 @@ internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposa
         Blocks -= blocks;
     }
 
-    /// <summary>Completes the pending append. Its caller may append again immediately.</summary>
+    /// <summary>Completes the pending append. The code that awaits the append may append again immediately.</summary>
     public void Complete()
     {
         _pin.Dispose();

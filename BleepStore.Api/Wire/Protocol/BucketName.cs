@@ -26,7 +26,10 @@ internal static class BucketName
 
     public static string ToArn(string name) => "arn:aws:s3:::" + name;
 
-    /// <summary>Returns true if the name is valid under current or legacy AWS rules. Such names yield NoSuchBucket instead of InvalidBucketName.</summary>
+    /// <summary>
+    /// Returns true if the name is valid under current or legacy AWS rules. A request for a missing bucket with such a name returns
+    /// NoSuchBucket instead of InvalidBucketName.
+    /// </summary>
     public static bool CouldExist(string name) => name.Length is >= 3 and <= 255 && !name.AsSpan().ContainsAnyExcept(LegacyAllowed) && !IsAddress(name);
 
     private static bool IsAddress(string name) => name.Count(c => c == '.') == 3 && IPAddress.TryParse(name, out _);

@@ -15,10 +15,10 @@ internal sealed record IncomingRequest
 
     public required S3Query Query { get; init; }
 
-    /// <summary>All headers, including those promoted from a presigned URL's query.</summary>
+    /// <summary>All headers, including those copied from a presigned URL's query parameters.</summary>
     public required IHeaderDictionary Headers { get; init; }
 
-    /// <summary>The names of headers promoted from a presigned URL's query.</summary>
+    /// <summary>The names of headers copied from a presigned URL's query parameters.</summary>
     public IReadOnlySet<string> PromotedHeaders { get; init; } = FrozenSet<string>.Empty;
 
     /// <summary>The requested host and port, from the Host header, HTTP/2 <c>:authority</c> or a trusted proxy.</summary>
@@ -48,7 +48,7 @@ internal sealed record IncomingRequest
     /// <summary>The 16-digit hex ID included in the response and logs.</summary>
     public required string RequestId { get; init; }
 
-    /// <summary>The raw body; read only through the verified body.</summary>
+    /// <summary>The raw, unverified body. Handlers must read it through <c>RequestBody</c>, which verifies it.</summary>
     public required Stream Body { get; init; }
 
     /// <summary>Content-Length, null when chunked or absent.</summary>

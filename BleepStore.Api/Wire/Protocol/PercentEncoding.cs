@@ -3,14 +3,17 @@ using System.Text;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Percent-encoding for S3 signatures and listings. All but unreserved characters become uppercase <c>%XX</c> UTF-8 bytes.</summary>
+/// <summary>
+/// Percent-encoding for S3 signatures and listings. Unreserved characters are kept. Every other UTF-8 byte is written as uppercase
+/// <c>%XX</c>.
+/// </summary>
 internal static class PercentEncoding
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
     private static readonly SearchValues<char> Unreserved = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~");
     private static readonly SearchValues<char> UnreservedAndSlash = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~/");
 
-    /// <summary>Decodes once, byte for byte, into well-formed UTF-8.</summary>
+    /// <summary>Removes one level of percent-encoding. The resulting bytes must be valid UTF-8.</summary>
     /// <exception cref="S3Exception">InvalidURI: an escape is malformed, the result is not UTF-8, or a character is invalid in a request line.</exception>
     public static string Decode(ReadOnlySpan<char> text, bool plusIsSpace)
     {

@@ -32,10 +32,10 @@ internal sealed class S3Response
     /// <summary>Length of <see cref="Content"/> in bytes; for HEAD the length a GET would have.</summary>
     public long? ContentLength { get; private init; }
 
-    /// <summary>The data that must stay pinned until <see cref="Content"/> or <see cref="Deferred"/> has finished reading it.</summary>
+    /// <summary>The data that must not be garbage collected until <see cref="Content"/> or <see cref="Deferred"/> has finished reading it.</summary>
     public HeldContent Reads { get; private init; } = HeldContent.None;
 
-    /// <summary>A deferred response. The writer keeps the connection alive until it completes.</summary>
+    /// <summary>The final response of an operation that is still running. The writer keeps the connection alive until this task completes.</summary>
     public Task<S3Response>? Deferred { get; private init; }
 
     public static S3Response Ok() => new(200);
@@ -60,7 +60,9 @@ internal sealed class S3Response
     public static S3Response FromContent(int status, Stream? content, long length, HeldContent reads)
         => new(status) { Content = content, ContentLength = length, Reads = reads };
 
-    /// <summary>Creates a deferred response. As on AWS, an error after keep-alive output has started is returned in a 200 body.</summary>
+    /// <summary>
+    /// Creates a deferred response. As on AWS, once keep-alive spaces have been sent, any error is returned in the body of a 200 response.
+    /// </summary>
     /// <param name="reads">The stored data to pin until the response completes.</param>
     public static S3Response FromDeferred(Task<S3Response> deferred, HeldContent reads) => new(200) { Deferred = deferred, Reads = reads };
 

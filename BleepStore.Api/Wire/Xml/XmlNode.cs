@@ -15,7 +15,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    // Character checking is disabled because keys may contain references to control characters.
+    // Character checking is disabled because object keys may contain control characters, sent as character references.
     private static readonly XmlReaderSettings Settings = new()
     {
         DtdProcessing = DtdProcessing.Prohibit,
@@ -129,7 +129,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
             }
         }
 
-        // A character reference can produce an unpaired surrogate, which is invalid in a key.
+        // A character reference can produce an unpaired surrogate, which is invalid in an object key.
         var text = pieces.ToString();
         if (!IsWellFormed(text))
         {
@@ -142,7 +142,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
 
     private static ReadOnlySpan<byte> StripBom(ReadOnlySpan<byte> document) => document.StartsWith("\uFEFF"u8) ? document[3..] : document;
 
-    /// <summary>Limits tag length before parsing, because XmlReader buffers all of a tag's attributes at about 100 bytes each.</summary>
+    /// <summary>Limits the length of XML tags before parsing, because XmlReader buffers all of a tag's attributes at about 100 bytes each.</summary>
     private static void RejectLongTags(ReadOnlySpan<char> text)
     {
         while (text.IndexOf('<') is var start and >= 0)

@@ -7,9 +7,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// Fetches a provider's discovery document and JWKS (https://openid.net/specs/openid-connect-discovery-1_0.html). Unauthenticated clients can trigger
-/// a fetch, so to prevent SSRF it contacts only registered providers, follows no redirects, limits size and time, and connects to private addresses
-/// only if the operator allows it.
+/// Fetches a provider's discovery document and JWKS (https://openid.net/specs/openid-connect-discovery-1_0.html). Unauthenticated clients
+/// can trigger a fetch. To prevent SSRF, this class contacts only registered providers, follows no redirects, limits size and time, and
+/// connects to private addresses only if the operator allows it.
 /// </summary>
 internal sealed class OidcDiscoveryClient(OidcSettings settings)
 {
@@ -55,7 +55,8 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
 
     private async Task<string> GetAsync(string accountId, OidcProvider provider, Uri url, CancellationToken cancellationToken, bool isCrossOrigin = false)
     {
-        // A cross-origin jwks_uri is chosen by the provider, not the operator, so it must be public or a trusted host.
+        // A cross-origin jwks_uri is chosen by the provider, not the operator, so its host must have a public address or be listed as
+        // trusted.
         var allowPrivateAddresses = accountId == settings.RootAccountId && !isCrossOrigin;
         using var handler = new SocketsHttpHandler
         {

@@ -4,8 +4,8 @@ using Microsoft.IdentityModel.Tokens;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// A thread-safe cache of one provider's signing keys. Keys are fetched on first use, after an hour, and on an unknown key ID. Fetches are limited to
-/// a burst of five, then one every ten seconds.
+/// A thread-safe cache of one provider's signing keys. Keys are fetched on first use, after an hour, and when a token names an unknown key
+/// ID. Fetches are limited to a burst of five, then one every ten seconds.
 /// </summary>
 internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> fetch, TimeProvider time) : IDisposable
 {

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>An identity verified by an OIDC provider, exposed to policies through keys such as <c>idp.example.com:sub</c>.</summary>
+/// <summary>An identity verified by an OIDC provider, exposed to policies through condition keys such as <c>idp.example.com:sub</c>.</summary>
 /// <param name="Provider">ARN of the provider.</param>
 /// <param name="ProviderName">The provider URL without its scheme.</param>
 /// <param name="Claims">The token's claims by name.</param>

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Authentication.Identities.Oidc;
 /// <summary>Validates OpenID Connect ID tokens (https://openid.net/specs/openid-connect-core-1_0.html#IDTokenValidation). Thread-safe.</summary>
 internal sealed class WebIdentityValidator(OidcDiscoveryClient documents, TimeProvider time)
 {
-    // Bounds the cache when providers are repeatedly created and deleted. It is cleared when full.
+    // Bounds the cache when providers are repeatedly created and deleted. The cache is cleared when full.
     private const int MaxProviders = 1000;
 
     /// <summary>The allowed clock skew: https://docs.aws.amazon.com/IAM/latest/UserGuide/id_roles_providers_oidc.html</summary>
@@ -50,7 +50,10 @@ internal sealed class WebIdentityValidator(OidcDiscoveryClient documents, TimePr
     {
         private static readonly JsonWebTokenHandler Handler = new() { MapInboundClaims = false };
 
-        /// <summary>The algorithms that AWS supports, plus PS256. HMAC is excluded because a public key could be used as its secret.</summary>
+        /// <summary>
+        /// The algorithms that AWS supports, plus PS256. HMAC is excluded because an attacker could forge a token by using the provider's
+        /// public key as the HMAC secret.
+        /// </summary>
         private static readonly string[] Algorithms =
         [
             SecurityAlgorithms.RsaSha256, SecurityAlgorithms.RsaSha384, SecurityAlgorithms.RsaSha512, SecurityAlgorithms.RsaSsaPssSha256,
