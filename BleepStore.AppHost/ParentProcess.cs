@@ -3,10 +3,16 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.AppHost;
 
-/// <summary>Finds the parent <c>dotnet run</c> process so that Aspire can shut down when it exits. SIGKILL is not forwarded to child processes.</summary>
+/// <summary>
+/// Finds the parent <c>dotnet run</c> process so that Aspire can shut down when that process exits. Otherwise, the AppHost would keep
+/// running after the parent receives SIGKILL, which cannot be forwarded.
+/// </summary>
 internal static partial class ParentProcess
 {
-    /// <summary>Returns the parent process ID, or null if the parent is a shell or service manager, which may exit before the AppHost.</summary>
+    /// <summary>
+    /// Returns the parent process ID if the parent is <c>dotnet</c>, and null otherwise. The AppHost must be able to outlive a shell or
+    /// service manager.
+    /// </summary>
     public static int? FindProcessId()
     {
         if (OperatingSystem.IsWindows())

@@ -35,7 +35,10 @@ internal static class Profiles
     private static void AddEvents(IDistributedApplicationBuilder builder, HostSettings settings)
         => builder.AddStore(Store, settings).PublishTo(builder.AddBrokers(settings));
 
-    /// <summary>Combines the other profiles: a cluster with message brokers, the gateways and the cloud-backed servers.</summary>
+    /// <summary>
+    /// Combines the other profiles: a cluster with message brokers, two gateways (stateless servers that share PostgreSQL and an S3
+    /// bucket), and the cloud-backed servers.
+    /// </summary>
     private static void AddFull(IDistributedApplicationBuilder builder, HostSettings settings)
     {
         var brokers = builder.AddBrokers(settings);

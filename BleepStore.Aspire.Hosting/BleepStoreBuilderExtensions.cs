@@ -66,7 +66,7 @@ public static class BleepStoreBuilderExtensions
         var bucket = new BleepStoreBucketResource(name, bucketName ?? name, builder.Resource);
         builder.Resource.Buckets.Add(bucket.BucketName);
 
-        // Aspire propagates state to child resources only for containers.
+        // Aspire propagates state to child resources only for containers, so set the bucket's state here.
         builder
             .OnResourceReady((_, ready, _) => PublishStateAsync(ready.Services, bucket, KnownResourceStates.Running))
             .OnResourceStopped((_, stopped, _) => PublishStateAsync(stopped.Services, bucket, KnownResourceStates.Exited));

@@ -1,6 +1,8 @@
 namespace Aspire.Hosting.ApplicationModel;
 
-/// <summary>The container that represents a server in publish mode. It shares the server resource's annotations.</summary>
+/// <summary>
+/// The container that represents a BleepStore server in Aspire's publish mode. It shares the server resource's annotations.
+/// </summary>
 internal sealed class PublishedBleepStore(BleepStoreResource store) : ContainerResource(store.Name), IResourceWithConnectionString
 {
     public override ResourceAnnotationCollection Annotations => store.Annotations;

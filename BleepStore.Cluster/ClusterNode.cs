@@ -94,7 +94,10 @@ internal sealed class ClusterNode : IAsyncDisposable
         return OpenRows(settings, certificates, new PeerReplicas(PeerRegistry.GetPeers(settings), certificates, time), maxCommits: null, time, static _ => { });
     }
 
-    /// <summary>Derives the root key, as 64 hex digits, for a cluster that has none configured.</summary>
+    /// <summary>
+    /// Derives the root key, which encrypts stored secrets and data keys, from the cluster secret. Used when no root key is configured.
+    /// Returns 64 hex digits.
+    /// </summary>
     public static string DeriveRootKey(string secret)
         => Convert.ToHexStringLower(HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), 32, salt: [], info: "bleepstore root key"u8.ToArray()));
 
@@ -241,7 +244,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Refreshes the peer list and promotes learners that have caught up.</summary>
+    /// <summary>Refreshes the peer list and promotes learners (members that do not vote yet) that have caught up.</summary>
     private async Task RefreshMembershipAsync(CancellationToken cancellationToken)
     {
         if (await _membership.FindAsync(cancellationToken) is { } members && members.Any(member => member.Peer.EtcdPeer == _settings.Self.EtcdPeer))
@@ -250,7 +253,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             _peerReplicas.SetPeers(otherMembers);
             foreach (var learner in otherMembers.Where(member => member is { HasStarted: true, IsLearner: true }))
             {
-                // A voter must have a full replica, because the log may have been compacted.
+                // A voter must have a full metadata replica, because a compacted log is not enough to rebuild the metadata.
                 if (await _peerReplicas.FindAsync(learner.Peer, cancellationToken) is { Synced: > 0 })
                 {
                     await _membership.TryPromoteAsync(learner, cancellationToken);

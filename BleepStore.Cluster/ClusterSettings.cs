@@ -62,7 +62,10 @@ public sealed record ClusterSettings
     /// <summary>True to serve reads from the local replica, which may be stale, unless a request asks for strong consistency.</summary>
     public bool ReadsLocally { get; init; }
 
-    /// <summary>The number of commits retained for an unavailable node. A node that falls further behind receives a full snapshot.</summary>
+    /// <summary>
+    /// The number of commits kept in the log so that an unavailable node can catch up. A node that falls further behind receives a full
+    /// snapshot.
+    /// </summary>
     public int SnapshotThreshold { get; init; } = 100_000;
 
     /// <summary>The Raft election timeout, in milliseconds.</summary>

@@ -16,7 +16,7 @@ public sealed record ClusterNodeStatus(string Id, string Addr, string State, ulo
 
 /// <summary>The cluster status as seen by one node.</summary>
 /// <param name="NodeId">The reporting node.</param>
-/// <param name="LeaderId">The Raft leader, or null if there is none or etcd is external.</param>
+/// <param name="LeaderId">The Raft leader. Null if there is no leader, and always null with an external etcd cluster.</param>
 /// <param name="Term">The Raft term.</param>
 /// <param name="CommitIndex">The last log index committed by a quorum.</param>
 /// <param name="Nodes">All members.</param>

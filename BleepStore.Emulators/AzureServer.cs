@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Emulators;
 
 /// <summary>
-/// Emulates the subset of the documented Azure Blob Storage REST API that the backend uses. It has one in-memory container and, unlike Azurite,
-/// supports versioning. The current version cannot be deleted by ID, and deleting a blob does not promote an older version.
+/// Emulates the subset of the documented Azure Blob Storage REST API that the backend uses. It has one in-memory container and, unlike
+/// Azurite, supports versioning. The current version cannot be deleted by ID, and deleting a blob does not make an older version current.
 /// </summary>
 internal sealed class AzureServer : IAsyncDisposable
 {
@@ -245,7 +245,7 @@ internal sealed class AzureServer : IAsyncDisposable
                 .Where(item => string.CompareOrdinal(item.Marker, after) > 0).OrderBy(item => item.Marker, StringComparer.Ordinal)];
         }
 
-        // The service may return fewer results than requested.
+        // Use small pages, because the real service may also return fewer results than requested.
         var page = found.Take(MaxPageSize).ToArray();
         var response = new XElement(
             "EnumerationResults",

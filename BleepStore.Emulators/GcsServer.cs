@@ -210,7 +210,7 @@ internal sealed class GcsServer : IAsyncDisposable
                 .OrderBy(item => $"{item.Name}#{item.Generation:D20}", StringComparer.Ordinal)];
         }
 
-        // The service may return fewer results than requested.
+        // Use small pages, because the real service may also return fewer results than requested.
         var page = found.Take(10).ToArray();
         var response = new JsonObject { ["items"] = new JsonArray([.. page.Select(Describe)]) };
         if (page.Length < found.Length)

@@ -6,7 +6,9 @@ namespace BleepStore.Events;
 /// </summary>
 /// <param name="connect">Opens a connection. The token enforces the timeout.</param>
 /// <param name="isOpen">Returns whether a connection is still usable.</param>
-/// <param name="describe">Wraps a connection failure, which is never attributed to a particular event.</param>
+/// <param name="describe">
+/// Converts a connection failure to the exception to throw. Such a failure never counts as the rejection of a particular event.
+/// </param>
 internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> connect, Func<T, bool> isOpen, Func<Exception, EventSinkUnavailableException> describe) : IAsyncDisposable
     where T : class, IAsyncDisposable
 {

@@ -7,7 +7,10 @@ using BleepStore.Events.Webhook;
 
 namespace BleepStore.Events;
 
-/// <summary>The registry of supported sink kinds. To add one, create a folder for it and list it here.</summary>
+/// <summary>
+/// The registry of supported sink kinds. A sink publishes events to a broker or webhook. To add a kind, create a folder for it and list it
+/// here.
+/// </summary>
 public static class EventSinks
 {
     public static readonly ImmutableArray<SinkKind> All =

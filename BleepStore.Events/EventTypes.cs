@@ -1,6 +1,9 @@
 namespace BleepStore.Events;
 
-/// <summary>The native event types. The values are persisted and sent to consumers, so they must not change.</summary>
+/// <summary>
+/// The event types of BleepStore's own event format, as opposed to S3 notifications. The values are persisted and sent to consumers, so
+/// they must not change.
+/// </summary>
 public static class EventTypes
 {
     public const string BucketCreated = "bucket.created";

@@ -1,14 +1,14 @@
 namespace BleepStore.Events;
 
 /// <summary>
-/// Publishes events to a broker or webhook. All members are thread-safe. Callers publish one message at a time per subject, and many subjects
-/// concurrently.
+/// Publishes events to a broker or webhook. All members are thread-safe. Callers publish messages with the same subject (bucket and key)
+/// one at a time, and messages with different subjects concurrently.
 /// </summary>
 public interface IEventSink : IAsyncDisposable
 {
     /// <summary>
-    /// Publishes a message and waits for the broker's most durable confirmation, connecting or reconnecting as needed. Delivery is at least once: the
-    /// caller retries if the outcome is unknown.
+    /// Publishes a message and waits for the strongest acknowledgment that the broker offers, connecting or reconnecting as needed.
+    /// Delivery is at least once: the caller retries if the outcome is unknown.
     /// </summary>
     /// <exception cref="EventRefusedException">The broker rejected this message but may accept others.</exception>
     /// <exception cref="EventSinkUnavailableException">The broker is unreachable or is not accepting any messages.</exception>

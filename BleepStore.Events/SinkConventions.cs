@@ -6,10 +6,13 @@ internal static class SinkConventions
     /// <summary>The connection and request timeout.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The confirmation timeout. It is longer so that a busy broker does not receive duplicates.</summary>
+    /// <summary>
+    /// How long to wait for a broker to acknowledge an event. It is longer than <see cref="RequestTimeout"/> because a timeout resends the
+    /// event, which a busy broker may already have accepted.
+    /// </summary>
     public static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Converts the event type to a dot-separated routing key. S3 event types contain colons.</summary>
+    /// <summary>Converts the event type to a dot-separated routing key by replacing the colons in S3 event types.</summary>
     public static string RouteOf(EventMessage message) => message.Type.Replace(':', '.');
 
     /// <summary>Removes credentials from a comma-separated list of URLs.</summary>

@@ -7,8 +7,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>
-/// Adds the standard HTTP tags (https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server-span) to request spans. ASP.NET Core's
-/// built-in tagging parses the host as an internationalized domain name and drops the connection if it is invalid.
+/// Adds the standard HTTP tags (https://opentelemetry.io/docs/specs/semconv/http/http-spans/#http-server-span) to request spans. This
+/// replaces ASP.NET Core's built-in tagging, which parses the host as an internationalized domain name and drops the connection if that
+/// name is invalid.
 /// </summary>
 internal sealed class SpanTags : IStartupFilter
 {

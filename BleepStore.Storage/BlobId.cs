@@ -3,7 +3,10 @@ using System.Globalization;
 
 namespace BleepStore.Storage;
 
-/// <summary>A unique blob identifier: node (4 bytes), boot (4 bytes) and sequence (8 bytes), formatted as 32 hex digits. Never reused.</summary>
+/// <summary>
+/// A unique blob identifier: node (4 bytes), boot (4 bytes) and sequence (8 bytes), formatted as 32 hex digits. A boot is one run of a
+/// node, from start to exit. Ids are never reused.
+/// </summary>
 /// <param name="Value">The 16 bytes as a big-endian number: node in the top 32 bits, then boot, then sequence.</param>
 public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
 {

@@ -1,6 +1,6 @@
 namespace BleepStore.Storage;
 
-/// <summary>A thread-safe bitmap of blob ids. Ids are sequential within a boot, so a million ids take about 130 KB.</summary>
+/// <summary>A thread-safe bitmap of blob ids. Ids are sequential within one run of a server, so a million ids take about 130 KB.</summary>
 internal sealed class BlobIdSet
 {
     private const int PageBits = 12;

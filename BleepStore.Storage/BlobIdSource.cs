@@ -1,8 +1,8 @@
 namespace BleepStore.Storage;
 
-/// <summary>Generates the blob ids of one boot of one node. Thread safe.</summary>
+/// <summary>Generates the blob ids of one boot (one run of a node, from start to exit). Thread safe.</summary>
 /// <param name="node">The node number; 0 for a single server.</param>
-/// <param name="boot">A boot that is already durable (see <see cref="Local.StorageRoot.Claim"/>).</param>
+/// <param name="boot">The boot number, which must already be stored durably (see <see cref="Local.StorageRoot.Claim"/>).</param>
 public sealed class BlobIdSource(uint node, uint boot)
 {
     private ulong _sequence;

@@ -43,7 +43,7 @@ public static class BlobCrashPoints
     /// <summary>The deletion is durable but not acknowledged.</summary>
     public const string DeleteSynced = "blob.delete-synced";
 
-    /// <summary>A batch of entries is appended to a pack but not synced.</summary>
+    /// <summary>A batch of entries is appended to a pack (a file that holds many small blobs) but not synced.</summary>
     public const string PackWritten = "pack.written";
 
     /// <summary>The batch and the pack's directory entry are durable, but the writes are not acknowledged.</summary>
@@ -61,6 +61,6 @@ public static class BlobCrashPoints
     /// <summary>The compacted file is renamed over the pack, but the directory is not synced.</summary>
     public const string PackReplaced = "pack.replaced";
 
-    /// <summary>The compacted pack is durable, but its table is not written.</summary>
+    /// <summary>The compacted pack is durable, but its index file is not written.</summary>
     public const string PackCompacted = "pack.compacted";
 }

@@ -16,7 +16,7 @@ public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, 
 /// <param name="Backend">The backend name, such as <c>local</c> or <c>memory</c>.</param>
 /// <param name="Locator">A backend-specific location, or empty if the id is sufficient.</param>
 /// <param name="Length">The data length in bytes.</param>
-/// <param name="StoredLength">The size at the backend in bytes, including the trailer.</param>
+/// <param name="StoredLength">The size at the backend in bytes, including checksums and headers.</param>
 public readonly record struct StoredBlob(BlobId Id, string Backend, string Locator, long Length, long StoredLength);
 
 /// <summary>
@@ -27,7 +27,7 @@ public interface IObjectStorage : IAsyncDisposable
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this backend.</summary>
     string Name { get; }
 
-    /// <summary>Whether blobs survive a restart. If false, the startup sweep is skipped.</summary>
+    /// <summary>Whether blobs survive a restart. If false, the server does not scan for unreferenced blobs at startup.</summary>
     bool IsDurable { get; }
 
     /// <summary>
@@ -52,12 +52,15 @@ public interface IObjectStorage : IAsyncDisposable
     /// <summary>Durably deletes a blob. Succeeds if the blob does not exist.</summary>
     ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken);
 
-    /// <summary>Lists all blobs in no particular order, for sweep, fsck and scrub. Blobs written or deleted concurrently may or may not appear.</summary>
+    /// <summary>
+    /// Lists all blobs in no particular order, for fsck, scrub and the scan for unreferenced blobs. Blobs written or deleted concurrently
+    /// may or may not appear.
+    /// </summary>
     IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Cleans up incomplete writes from earlier boots that listings do not show, such as pending provider uploads. Backends that clean up when they
-    /// open do not need to implement this.
+    /// Cleans up incomplete writes from earlier boots (earlier runs of the server). Listings do not show these writes, which include
+    /// pending multipart uploads at a provider. Backends that clean up when they open do not need to implement this.
     /// </summary>
     ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 

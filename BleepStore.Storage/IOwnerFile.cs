@@ -1,6 +1,8 @@
 namespace BleepStore.Storage;
 
-/// <summary>The small file next to the blobs that records which metadata database owns them. Callers serialize writes.</summary>
+/// <summary>
+/// The small file next to the blobs that records which metadata database owns them. Callers must not write it concurrently.
+/// </summary>
 internal interface IOwnerFile
 {
     const string Name = "owner.json";

@@ -28,7 +28,9 @@ public sealed record BleepStoreServerOptions
     /// <summary>Configures server logging. If null, logging is disabled.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
-    /// <summary>Builds the server configuration, recording each value's source property for error messages.</summary>
+    /// <summary>
+    /// Builds the server configuration. Each value records the property that it came from, so that error messages can name the property.
+    /// </summary>
     internal IReadOnlyDictionary<string, SourcedValue> ToSettings()
     {
         var settings = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);

@@ -9,12 +9,14 @@ internal static class CloudResources
     private const string Blobs = "blobs";
     private const string UpstreamSecret = "upstream-secret";
 
-    // The well-known public keys of the Azure emulators.
+    // The publicly documented account keys of the Azure emulators.
     private const string CosmosKey = "C2y6yDjf5/R+ob0N8A7Cgv30VRDJIWEHLM+4QDU5DE2nQ9nDuVTqobD4b8mGGyPMbIZnqyMsEcaGQy67XIw/Jw==";
     private const string AzureKey = "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";
 
     /// <summary>Adds the servers and emulators. Data does not persist between runs.</summary>
-    /// <param name="name">The name of the AWS-backed server, also used as a prefix for the Azure and Google Cloud servers.</param>
+    /// <param name="name">
+    /// The name of the AWS-backed server, also used as a prefix for the names of the Azure and Google Cloud servers.
+    /// </param>
     public static void AddClouds(this IDistributedApplicationBuilder builder, HostSettings settings, string name)
     {
         if (settings.IsPublishing)

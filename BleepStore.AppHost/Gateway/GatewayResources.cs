@@ -10,7 +10,7 @@ internal static class GatewayResources
     private const string UpstreamSecret = "upstream-secret";
 
     /// <summary>Adds the servers and their backends. Data does not persist between runs.</summary>
-    /// <param name="name">The name of the first server, also used as a prefix for the second.</param>
+    /// <param name="name">The name of the first server, also used as a prefix for the second server's name.</param>
     public static void AddGateways(this IDistributedApplicationBuilder builder, HostSettings settings, string name)
     {
         if (settings.IsPublishing)
@@ -31,7 +31,7 @@ internal static class GatewayResources
                 .WithEnvironment("BLEEPSTORE__STORAGE__AWS__ACCESS_KEY_ID", "bleepstore")
                 .WithEnvironment("BLEEPSTORE__STORAGE__AWS__SECRET_ACCESS_KEY", UpstreamSecret)
 
-                // The servers share a root key so that each can decrypt the other's data.
+                // The root key encrypts stored secrets and data keys. The servers share it so that each can decrypt the other's data.
                 .WithEnvironment("BLEEPSTORE_ROOT_KEY", rootKey)
                 .WaitFor(postgres.Resource)
                 .WaitFor(upstream);

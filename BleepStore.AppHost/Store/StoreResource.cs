@@ -56,7 +56,10 @@ internal static class StoreResource
             store.WithEnvironment("BLEEPSTORE__SERVER__SHUTDOWN_TIMEOUT", string.Create(CultureInfo.InvariantCulture, $"{timeout.TotalSeconds}s"));
     }
 
-    /// <summary>Bypasses Aspire's proxy, which reduces download throughput by a quarter and hides client addresses from logs and policies.</summary>
+    /// <summary>
+    /// Bypasses Aspire's proxy, because the proxy reduces download throughput by a quarter and hides client addresses from logs and
+    /// policies.
+    /// </summary>
     private static IResourceBuilder<BleepStoreResource> WithServerPort(this IResourceBuilder<BleepStoreResource> store, string name, int port)
         => store.WithEndpoint(name, endpoint =>
         {
@@ -65,7 +68,10 @@ internal static class StoreResource
                 (endpoint.UriScheme, endpoint.TargetHost) = ("https", "localhost");
         });
 
-    /// <summary>Sets the data directory from the argument or the environment, falling back to the server's default under <c>dotnet run</c>.</summary>
+    /// <summary>
+    /// Sets the data directory from the argument or the environment. If neither specifies one, the server uses the same default as when it
+    /// is started with <c>dotnet run</c>.
+    /// </summary>
     private static void WithData(this IResourceBuilder<BleepStoreResource> store, string? directory)
     {
         var checkout = Path.GetFullPath("..", store.ApplicationBuilder.AppHostDirectory);

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Benchmarks.Baselines;
 
-/// <summary>The available baseline servers.</summary>
+/// <summary>The available baseline servers: minimal servers that BleepStore's performance is compared with.</summary>
 internal static class BaselineCatalog
 {
     /// <summary>Maps server names to help text.</summary>

@@ -4,7 +4,10 @@ using BleepStore.Benchmarks.Baselines;
 
 namespace BleepStore.Benchmarks.CommandLine;
 
-/// <summary><c>postgres CONNECTION</c>: measures direct write throughput as a baseline for a server that uses the same database.</summary>
+/// <summary>
+/// <c>postgres CONNECTION</c>: measures the throughput of writing directly to PostgreSQL, as a baseline for a BleepStore server that uses
+/// the same database.
+/// </summary>
 internal sealed class PostgresCommand : Command
 {
     public PostgresCommand()

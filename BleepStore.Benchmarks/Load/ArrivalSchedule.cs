@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace BleepStore.Benchmarks.Load;
 
 /// <summary>
-/// Schedules requests at a fixed rate. Latency is measured from the scheduled time and includes any wait for a connection, which avoids coordinated
-/// omission. Thread-safe.
+/// Schedules requests at a fixed rate. Latency is measured from the scheduled time and includes any wait for a connection, so a stalled
+/// server cannot hide its delay by holding up later requests (coordinated omission). Thread-safe.
 /// </summary>
 internal sealed class ArrivalSchedule
 {

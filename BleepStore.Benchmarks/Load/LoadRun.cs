@@ -6,7 +6,9 @@ namespace BleepStore.Benchmarks.Load;
 /// <summary>Warms up and measures a workload against one server, using one thread per connection.</summary>
 internal static class LoadRun
 {
-    /// <summary>A fixed-rate run may take up to this multiple of its duration to clear its backlog.</summary>
+    /// <summary>
+    /// If a fixed-rate run falls behind schedule, it may take up to this multiple of its planned duration to send the remaining requests.
+    /// </summary>
     private const int LateFactor = 2;
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);

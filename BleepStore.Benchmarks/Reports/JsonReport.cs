@@ -10,7 +10,7 @@ internal static class JsonReport
     private static readonly JsonSerializerOptions Options = new(JsonSerializerOptions.Web)
     {
         WriteIndented = true,
-        // Informational comparisons have an infinite limit.
+        // Comparisons without a performance target use infinity as their limit.
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
         Converters = { new JsonStringEnumConverter() },
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,

@@ -3,7 +3,10 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Targets;
 
-/// <summary>Tail latency targets for a large store with half its objects overwritten, running at half its maximum write rate.</summary>
+/// <summary>
+/// Tail latency targets for a large store in which half of the objects have been overwritten. Latency is measured while the store handles
+/// half of its maximum write rate.
+/// </summary>
 internal static class AgedStoreTargets
 {
     private const double ReadsPerSecond = 1000;

@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Targets;
 
-/// <summary>Runs a probe under background load. The result includes the background load's errors but not its measurements.</summary>
+/// <summary>Runs a measurement under background load. The result includes the background load's errors but not its measurements.</summary>
 internal sealed class BackgroundLoadProbe(IProbe measured, IProbe background) : IProbe
 {
     public string Name => measured.Name;

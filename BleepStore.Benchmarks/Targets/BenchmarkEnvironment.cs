@@ -4,7 +4,10 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Targets;
 
-/// <summary>The benchmark environment: BleepStore and its data directory, baseline servers started on demand, and an optional peer.</summary>
+/// <summary>
+/// The benchmark environment: BleepStore and its data directory, baseline servers started on demand, and an optional peer (another S3
+/// server to compare with).
+/// </summary>
 internal sealed class BenchmarkEnvironment : IAsyncDisposable
 {
     private const string AccessKey = "bleepstore";
@@ -83,7 +86,9 @@ internal sealed class BenchmarkEnvironment : IAsyncDisposable
         return Target($"spike {name}", spike, isS3: false);
     }
 
-    /// <summary>Returns a second BleepStore server with packing disabled, starting it on first use.</summary>
+    /// <summary>
+    /// Returns a second BleepStore server that does not combine small blobs into shared pack files. Starts the server on first use.
+    /// </summary>
     public async Task<LoadTarget> FileStoreAsync(CancellationToken cancellationToken)
     {
         var directory = Directory.CreateDirectory(Path.Combine(_directory, "files")).FullName;

@@ -5,7 +5,10 @@ internal sealed record BenchmarkScale
 {
     private const long MiB = 1 << 20;
 
-    /// <summary>The request limit per measurement, or null for no limit. Limited runs are too short to be meaningful, so they print no verdicts.</summary>
+    /// <summary>
+    /// The request limit per measurement, or null for no limit. Limited runs are too short to be meaningful, so they do not report whether
+    /// the targets were met.
+    /// </summary>
     public int? Requests { get; init; }
 
     public int Rounds { get; init; } = 5;
@@ -13,8 +16,8 @@ internal sealed record BenchmarkScale
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The time allowed to reach a steady state. Tiered compilation uses a fifth of the CPU during the first seconds of a new workload, and slow
-    /// requests take longer to trigger it.
+    /// The time allowed to reach a steady state. Tiered compilation uses a fifth of the CPU during the first seconds of a new workload, and
+    /// it starts later if the requests are slow.
     /// </summary>
     public TimeSpan Warmup { get; init; } = TimeSpan.FromSeconds(10);
 

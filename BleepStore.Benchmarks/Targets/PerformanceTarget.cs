@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Targets;
 
-/// <summary>A metric read from a probe's result.</summary>
+/// <summary>A metric read from the result of a probe (a named measurement).</summary>
 internal sealed record Metric(string Probe, string Unit, Func<LoadResult, double> Read)
 {
     /// <summary>Server CPU time per operation.</summary>
@@ -42,7 +42,7 @@ internal enum ComparisonKind
 /// <summary>A performance target: an upper or lower limit on a metric, optionally relative to a baseline measured in the same rounds.</summary>
 internal sealed record PerformanceTarget(string Text, Metric Figure, Metric? Reference, ComparisonKind Kind, double Limit, bool IsAtMost)
 {
-    /// <summary>The peer product that this target applies to, or null if it always applies.</summary>
+    /// <summary>The other S3 product that this target compares BleepStore with, or null if the target always applies.</summary>
     public PeerKind? Peer { get; init; }
 
     public static PerformanceTarget AtMost(string text, double limit, Metric figure, Metric reference) => new(text, figure, reference, ComparisonKind.Ratio, limit, IsAtMost: true);

@@ -3,7 +3,10 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Targets;
 
-/// <summary>Creates probes. Groups share workload instances so that each workload is prepared only once.</summary>
+/// <summary>
+/// Creates probes, the measurements that are repeated in each round. Benchmark groups share workload instances so that each workload is
+/// prepared only once.
+/// </summary>
 internal sealed class ProbeFactory(BenchmarkEnvironment servers, BenchmarkScale scale, CancellationToken cancellationToken)
 {
     private readonly Dictionary<(string Target, string Name, WorkloadSettings Settings), Workload> _workloads = [];
@@ -24,7 +27,7 @@ internal sealed class ProbeFactory(BenchmarkEnvironment servers, BenchmarkScale 
     public LoadProbe Store(string name, Func<RequestFactory, Workload> create, int? connections = null)
         => new(name, servers.Store, create(Requests(servers.Store)), Settings(connections) with { Duration = TimeSpan.FromMinutes(2), Requests = null });
 
-    /// <summary>Creates a probe for BleepStore with packing disabled.</summary>
+    /// <summary>Creates a probe for a BleepStore server that does not combine small blobs into shared pack files.</summary>
     public async Task<IProbe> FileStoreAsync(string name, string workload, WorkloadSettings settings)
     {
         var target = await servers.FileStoreAsync(cancellationToken);
@@ -38,7 +41,7 @@ internal sealed class ProbeFactory(BenchmarkEnvironment servers, BenchmarkScale 
         return new LoadProbe(name, target, Workload(target, workload, settings), Settings(null));
     }
 
-    /// <summary>Creates a probe for the peer, if one is configured.</summary>
+    /// <summary>Creates a probe for the peer (another S3 server to compare with), if one is configured.</summary>
     public IEnumerable<IProbe> Peer(string name, string workload, WorkloadSettings settings)
     {
         if (servers.Peer is not { } peer)

@@ -11,7 +11,7 @@ internal static class ProcessTargets
     private const string Rest = "12 seconds after load";
     private const string Upload = "PUT 1 GiB";
 
-    // The server checks whether it is idle every five seconds.
+    // Long enough for two of the server's idle checks, which run every five seconds.
     private static readonly TimeSpan RestTime = TimeSpan.FromSeconds(12);
 
     /// <summary>Runs before all workloads.</summary>

@@ -3,7 +3,7 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Targets;
 
-/// <summary>Completes a batch of uploads seeded by <see cref="StoreSeeder"/> in each run.</summary>
+/// <summary>In each run, completes the next batch of the uploads that <see cref="StoreSeeder"/> created.</summary>
 internal sealed class SeededCompleteWorkload(RequestFactory requests, IReadOnlyList<SeededUpload> uploads, int perRun) : Workload
 {
     private int _used;

@@ -8,8 +8,8 @@ using BleepStore.Metadata.Sqlite;
 namespace BleepStore.Benchmarks.Targets;
 
 /// <summary>
-/// Seeds an offline store with metadata commands, which is much faster than sending requests. The rows reference nonexistent blobs, so they suit only
-/// workloads that never read object data.
+/// Writes test data directly to the metadata of a stopped server, which is much faster than sending S3 requests. The rows reference
+/// nonexistent blobs, so they suit only workloads that never read object data.
 /// </summary>
 internal sealed class StoreSeeder(string databasePath, string bucket, string accountId) : IAsyncDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class StoreSeeder(string databasePath, string bucket, string acc
     /// <summary>The ETag of every seeded part and object, quoted for CompleteMultipartUpload.</summary>
     public const string QuotedETag = $"\"{ETag}\"";
 
-    // A boot number that a real store never uses.
+    // Blob ids contain a boot number, which increases with each server start. A real store never reaches this one.
     private const ulong ForeignBoot = uint.MaxValue;
 
     private readonly SqliteMetadataStore _store = new(new SqliteMetadataOptions { Path = Path.GetDirectoryName(databasePath)!, ReserveBytes = 0 });

@@ -2,10 +2,10 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Benchmarks.Targets;
 
-/// <summary>Seeds an offline store.</summary>
+/// <summary>Adds test data to a store while its server is stopped.</summary>
 internal delegate Task SeedStep(BenchmarkScale scale, StoreSeeder fill, CancellationToken cancellationToken);
 
-/// <summary>Performance targets whose probes are interleaved in the same rounds.</summary>
+/// <summary>Performance targets whose measurements are interleaved in the same rounds.</summary>
 internal sealed record TargetGroup(string Name, Func<ProbeFactory, Task<IReadOnlyList<IProbe>>> CreateProbesAsync, IReadOnlyList<PerformanceTarget> Targets)
 {
     /// <summary>The required seeding steps. A step shared by several groups runs once.</summary>

@@ -260,7 +260,7 @@ internal sealed class HttpConnection : IDisposable
         _end += count;
     }
 
-    // HTTP/1.1 200 OK
+    // Parses a status line such as "HTTP/1.1 200 OK".
     private static int ParseStatus(ReadOnlySpan<byte> head)
         => head.Length > 12 && Utf8Parser.TryParse(head[9..12], out int status, out _) ? status : throw new IOException("The response has an invalid HTTP status line.");
 }

@@ -37,7 +37,7 @@ internal sealed partial class ListWorkload(RequestFactory requests, int keys, Li
             preparation.SendAll(KeysOf(keys, hasDelimiter).Select(key => requests.Put(key, Payload.Empty, UploadSigning.Presigned)));
         }
 
-        // Validate one page now. During the run, responses are checked only against its length.
+        // Validate one page now. During the run, each response body is only checked to have the same length as this page.
         var page = preparation.Send(requests.List(Parameters()), connection => connection.LastBody);
         var expected = hasDelimiter ? Math.Min(keys, Prefixes) : Math.Min(keys - First, PageKeys);
         if (!KeyCount().Match(page).ValueSpan.SequenceEqual(string.Create(CultureInfo.InvariantCulture, $"<KeyCount>{expected}</KeyCount>")))

@@ -38,7 +38,7 @@ internal static class WorkloadCatalog
         ["delete"] = "DELETE --keys objects",
         ["delete-batch"] = "DeleteObjects in batches of 1,000 keys",
         ["range"] = "GET random 4 KiB ranges from an object of --size bytes (default 1GiB)",
-        ["list"] = "list 1,000 of --keys keys (default 100,000) starting at --at, or 100 common prefixes with --delimiter",
+        ["list"] = "create --keys objects (default 100,000) and list a page of 1,000 at position --at. With --delimiter, list 100 common prefixes",
         ["upload"] = "upload --parts parts of --part-size bytes to each of --keys uploads (default 4)",
         ["complete"] = "complete --keys uploads (default 4) of --parts parts each",
         ["mixed"] = "45% GET, 30% HEAD, 15% PUT and 10% DELETE on objects of --size bytes",

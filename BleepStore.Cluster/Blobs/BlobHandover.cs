@@ -9,7 +9,10 @@ internal sealed class BlobHandover(BlobRepair repair)
     private long _ownPass;
     private (ClusterPeer Peer, ImmutableDictionary<PeerClient, long> Passes)? _leaving;
 
-    /// <summary>Lists the remaining nodes, including this one, that have not completed a repair pass since the removal was first requested.</summary>
+    /// <summary>
+    /// Lists the remaining nodes, including this one, that have not completed a repair pass (a scan that fetches missing replicas) since
+    /// the removal was first requested.
+    /// </summary>
     /// <exception cref="ClusterChangeException">A remaining node is unreachable.</exception>
     public async Task<ImmutableArray<string>> FindIncompleteAsync(ClusterPeer leaving, ImmutableArray<PeerClient> staying, CancellationToken cancellationToken)
     {

@@ -7,8 +7,8 @@ using BleepStore.Storage;
 namespace BleepStore.Cluster.Blobs;
 
 /// <summary>
-/// Assigns each blob to three nodes, in different zones where possible, by rendezvous hashing. A membership change moves little more than the
-/// affected node's share.
+/// Assigns each blob to three nodes, in different zones where possible, by rendezvous hashing. When a node is added or removed, few
+/// replicas move other than those that the node gains or gives up.
 /// </summary>
 internal static class BlobPlacement
 {

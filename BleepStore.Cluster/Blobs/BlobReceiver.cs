@@ -4,7 +4,10 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Cluster.Blobs;
 
-/// <summary>Stores incoming blob replicas. If a peer's push and the repair deliver the same blob concurrently, one writes it and the other waits.</summary>
+/// <summary>
+/// Stores incoming blob replicas. If a peer's push and this node's background repair deliver the same blob concurrently, one writes it and
+/// the other waits.
+/// </summary>
 internal sealed class BlobReceiver(LocalObjectStorage local)
 {
     private readonly ConcurrentDictionary<BlobId, Task> _inFlight = new();

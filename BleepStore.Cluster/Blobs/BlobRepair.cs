@@ -26,7 +26,9 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
     private long _asked;
     private long _done;
 
-    /// <summary>The number of the last pass that left no replicas to fetch. It covers all blobs that existed when it was requested.</summary>
+    /// <summary>
+    /// The number of the last pass that left no replicas to fetch. A pass covers all blobs that existed when the pass was requested.
+    /// </summary>
     public long CompletedPass => Interlocked.Read(ref _done);
 
     /// <summary>The number of referenced blobs that every node reported as absent in the last pass.</summary>
@@ -134,7 +136,8 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
                 });
             foreach (var owner in absent)
             {
-                // Deleted blobs keep their owner rows while a node is unavailable. Do not count them as missing.
+                // While a node is unavailable, deleted blobs keep their owner rows (the metadata rows that map a blob to its object or
+                // part). Do not count those blobs as missing.
                 missing += await garbage.ContainsAsync(owner, cancellationToken) ? 0 : 1;
             }
 
@@ -158,7 +161,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
     {
         if (Leaving.Length > 0)
         {
-            // Keep surplus replicas during a handover. Another pass runs after the node is removed.
+            // Keep surplus replicas while a node is being removed. Another pass runs after the node is removed.
             return true;
         }
 
@@ -186,7 +189,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
     {
         if (await local.FindLengthAsync(id, cancellationToken) is not null)
         {
-            // It was written since the pass began.
+            // The blob was written since the pass began.
             return false;
         }
 

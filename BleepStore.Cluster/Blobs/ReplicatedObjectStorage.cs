@@ -11,14 +11,14 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Cluster.Blobs;
 
 /// <summary>
-/// Stores each blob on three nodes (see <see cref="BlobPlacement"/>). A write is acknowledged once two replicas are durable; the third is written in the
-/// background or by repair. Reads prefer the local replica.
+/// Stores each blob on three nodes (see <see cref="BlobPlacement"/>). A write is acknowledged once two replicas are durable; the third is
+/// written in the background or fetched later by <see cref="BlobRepair"/>. Reads prefer the local replica.
 /// </summary>
 internal sealed class ReplicatedObjectStorage : IObjectStorage
 {
     private static readonly Comparer<ClusterPeer> ByAddress = Comparer<ClusterPeer>.Create(static (one, other) => string.CompareOrdinal(one.Addr, other.Addr));
 
-    // Matches the metadata retry timeout, so that both tolerate the same outage.
+    // Matches the metadata retry timeout, so that blob and metadata requests tolerate equally long outages.
     private static readonly TimeSpan RetryTimeout = new SharedStoreOptions().RetryTimeout;
 
     private readonly ClusterPeer _self;
@@ -74,7 +74,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             return;
         }
 
-        // Requests to a removed peer may still be in flight, so its client is disposed only with the storage.
+        // Requests to a removed peer may still be in flight, so its client is disposed only when this instance is disposed.
         _peers = [.. others.Select(other => before.FirstOrDefault(peer => peer.Peer == other) ?? Connect(other))];
         _handover.End();
         Repair.RequestPass();
@@ -95,7 +95,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         }
         catch
         {
-            // Replicas on other nodes are left to the orphan sweep.
+            // Replicas on other nodes are left to the background scan for unreferenced blobs.
             await _local.DeleteAsync(blob, CancellationToken.None);
             throw;
         }
@@ -272,7 +272,9 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
         return client;
     }
 
-    /// <summary>Replicates a blob and returns once one peer has stored it. Spare nodes substitute for unreachable ones.</summary>
+    /// <summary>
+    /// Replicates a blob and returns once one peer has stored it. If none of the assigned peers can store it, the other peers are tried.
+    /// </summary>
     private async ValueTask ReplicateAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         // Null represents this node.
@@ -328,7 +330,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
             }
             catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
             {
-                // The next repair pass deletes it.
+                // The next repair pass deletes the local replica.
             }
         }
     }

@@ -10,8 +10,8 @@ namespace BleepStore.Cluster.Coordination;
 internal sealed class DnsPeerFinder(DnsDiscovery dns)
 {
     /// <summary>
-    /// Waits until all expected nodes respond or one of them already belongs to a cluster. Returns their advertised IDs and addresses, because
-    /// resolved IP addresses may change.
+    /// Waits until all expected nodes respond, or until one reports that it already belongs to a cluster. Returns the IDs and addresses
+    /// that the nodes advertise, because the IP addresses from DNS may change.
     /// </summary>
     public async Task<ImmutableArray<ClusterPeer>> FindOthersAsync(
         ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, Action<string> logMessage, CancellationToken cancellationToken)

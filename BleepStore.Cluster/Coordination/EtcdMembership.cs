@@ -9,7 +9,8 @@ using MembersClient = BleepStore.Metadata.Etcd.Api.Cluster.ClusterClient;
 namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
-/// Uses etcd's member list as the cluster membership when each node runs an etcd member. The configured peers serve only for bootstrap and as seeds.
+/// Uses etcd's member list as the cluster membership when each node runs an etcd member. The configured peers are used only to create the
+/// cluster and to request the member list.
 /// </summary>
 /// <param name="seeds">The nodes to query.</param>
 internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCertificates certificates) : IMembership
@@ -68,7 +69,7 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     /// <inheritdoc/>
     public void Dispose() => _etcd.Dispose();
 
-    /// <summary>Returns a node's etcd member name. It includes the zone so that other nodes learn it.</summary>
+    /// <summary>Returns a node's etcd member name. The name includes the node's zone, which is how other nodes learn the zone.</summary>
     public static string NameOf(ClusterPeer peer) => peer.Zone is null ? peer.Id : $"{peer.Id}{ZoneSeparator}{peer.Zone}";
 
     /// <summary>Formats a URL as etcd expects it.</summary>

@@ -8,7 +8,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Coordination;
 
-/// <summary>Supervises the local etcd process: restarts it when it exits, and stops it when this process exits or crashes.</summary>
+/// <summary>Runs etcd as a child process. Restarts etcd if it exits, and stops etcd when the BleepStore server exits or crashes.</summary>
 internal sealed class EtcdProcess : IDisposable
 {
     private const string Program = "etcd";
@@ -24,7 +24,7 @@ internal sealed class EtcdProcess : IDisposable
     private readonly Action<string> _fatal;
     private readonly string _data;
 
-    // Reused across attempts, because under load the first connection can take longer than one attempt.
+    // These clients are reused across attempts, because under load the first connection can take longer than one attempt.
     private readonly EtcdMembership _own;
     private readonly EtcdMembership _others;
     private readonly CancellationTokenSource _shutdown = new();
@@ -41,7 +41,7 @@ internal sealed class EtcdProcess : IDisposable
         _data = Path.Join(settings.Directory, "etcd");
         _own = new EtcdMembership([settings.Self], certificates);
         _others = new EtcdMembership(PeerRegistry.GetPeers(settings), certificates);
-        // The parent-death signal fires when the starting thread exits, so that thread must outlive etcd.
+        // With --pdeathsig, Linux kills etcd when the thread that started it exits, so that thread must outlive etcd.
         _thread = new Thread(Run) { IsBackground = true, Name = Program };
         _thread.Start();
     }
@@ -172,7 +172,7 @@ internal sealed class EtcdProcess : IDisposable
             "--peer-client-cert-auth", "--peer-trusted-ca-file", authority, "--peer-cert-file", certificate, "--peer-key-file", key,
             "--client-cert-auth", "--trusted-ca-file", authority, "--cert-file", certificate, "--key-file", key,
             "--election-timeout", Text(_settings.ElectionTimeoutMs), "--heartbeat-interval", Text(_settings.HeartbeatIntervalMs), "--pre-vote",
-            // Automatic compaction is off because only the nodes know which commits they still need.
+            // Automatic compaction is off because only the BleepStore nodes know which commits they still need.
             "--quota-backend-bytes", "8589934592", "--auto-compaction-retention", "0",
             // etcd keeps this many entries in memory, plus 5,000.
             "--snapshot-count", "1000",
@@ -222,7 +222,7 @@ internal sealed class EtcdProcess : IDisposable
             return (NamesOf(known), true);
         }
 
-        // The marker lets a node that crashed between removal and re-adding finish the replacement.
+        // A wiped node removes its old member and then adds a new one. This file lets it finish if it crashes between the two steps.
         var replacing = Path.Join(_settings.Directory, "replacing");
         if (former is null && !File.Exists(replacing))
         {

@@ -196,7 +196,10 @@ internal sealed class ExternalEtcdMembership : IMembership
         return entry == former || await TryRegisterAsync(members.Remove(former), version, entry, cancellationToken);
     }
 
-    /// <summary>Saves the member ID before listing it. An unlisted ID is harmless, but a listed node without its ID would appear wiped.</summary>
+    /// <summary>
+    /// Saves the member ID to disk before adding it to the member list in etcd. After a crash between the two steps, an unlisted ID on disk
+    /// is harmless. In the opposite order, the node would be listed without an ID on disk and would appear wiped.
+    /// </summary>
     private Task<bool> TryRegisterAsync(ImmutableArray<ClusterMember> others, long version, ClusterMember entry, CancellationToken cancellationToken)
     {
         WriteMemberId(_settings, entry.MemberId);
@@ -210,7 +213,7 @@ internal sealed class ExternalEtcdMembership : IMembership
             throw new IOException($"etcd has no cluster under {_prefix}, but this node was a member of one. Restore etcd from a backup, or see bleepstore cluster recover.");
         }
 
-        // Compaction applies to all of etcd, so it cannot be shared with another application.
+        // Log compaction discards the history of every key in etcd, so etcd cannot be shared with another application.
         var (first, after) = (ByteString.CopyFrom(0), ByteString.CopyFromUtf8(_prefix + "\uffff"));
         foreach (var (from, to) in new[] { (first, ByteString.CopyFromUtf8(_prefix)), (after, first) })
         {
@@ -271,7 +274,7 @@ internal sealed class ExternalEtcdMembership : IMembership
         return (await _etcd.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken)).Succeeded;
     }
 
-    // 5f3a00c1 served voter a 10.0.0.1:9100
+    // Example line: 5f3a00c1 served voter a 10.0.0.1:9100
     private static string Write(ClusterMember member)
         => $"{member.MemberId.ToString("x", CultureInfo.InvariantCulture)} {(member.HasStarted ? "served" : "expected")} {(member.IsLearner ? "learner" : "voter")} {PeerProtocol.Write(member.Peer)}";
 

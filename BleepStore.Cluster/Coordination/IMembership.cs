@@ -9,7 +9,7 @@ internal interface IMembership : IDisposable
     /// <summary>Returns all members, or null if the list is unavailable.</summary>
     Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken);
 
-    /// <summary>Adds a node as a learner. Start the node afterward.</summary>
+    /// <summary>Adds a node as a learner, which does not count toward the quorum. Start the node afterward.</summary>
     Task AddAsync(ClusterPeer peer, CancellationToken cancellationToken);
 
     /// <summary>Promotes a learner to a voter if it has caught up.</summary>

@@ -3,8 +3,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Buffers commits from the log before they are written to the replica file, so that repeated changes to a row are coalesced. The buffer is flushed
-/// early when a reader needs the file to catch up.
+/// Buffers commits from the cluster log before they are written to this node's metadata replica file, so that repeated changes to a row are
+/// coalesced. The buffer is flushed early when a reader needs the file to catch up.
 /// </summary>
 internal sealed class CommitBuffer
 {

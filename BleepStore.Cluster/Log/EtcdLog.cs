@@ -8,8 +8,8 @@ using Grpc.Core;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Stores the commit log as the revision history of one etcd key. Each commit is a compare-and-swap on that key. A second key holds only the head,
-/// which is read frequently.
+/// Stores the commit log as the revision history of one etcd key. Each commit is a compare-and-swap on that key. A second key holds only
+/// the head (the row of store-wide state that every commit rewrites), which is read frequently.
 /// </summary>
 internal sealed class EtcdLog : ICommitLog
 {

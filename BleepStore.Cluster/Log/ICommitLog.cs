@@ -14,7 +14,10 @@ internal readonly record struct LogEntry(long Position, long Number, ReadOnlyMem
 /// </summary>
 internal interface ICommitLog : IDisposable
 {
-    /// <summary>Reads the latest head linearizably. Its version is its log position. Returns null if the log is empty.</summary>
+    /// <summary>
+    /// Performs a linearizable read of the head, the row of store-wide state that every commit rewrites. The head's version is the log
+    /// position of the latest commit. Returns null if the log is empty.
+    /// </summary>
     ValueTask<HeadRow?> FindHeadAsync(CancellationToken cancellationToken);
 
     /// <summary>Appends a commit and returns its position. Returns null without appending if another commit came first.</summary>
@@ -31,7 +34,10 @@ internal interface ICommitLog : IDisposable
     /// <exception cref="LogCompactedException">The position has been compacted.</exception>
     IAsyncEnumerable<IReadOnlyList<LogEntry>> FollowAsync(long position, CancellationToken cancellationToken);
 
-    /// <summary>Opens the legacy rows that the first commit represents. Returns null if there were none or that commit has been compacted.</summary>
+    /// <summary>
+    /// Opens the rows that an older release stored directly in etcd. The log's first commit is a placeholder for them. Returns null if
+    /// there were no such rows, or if that commit has been compacted.
+    /// </summary>
     ValueTask<SnapshotTransfer?> OpenLegacyRowsAsync(CancellationToken cancellationToken) => ValueTask.FromResult<SnapshotTransfer?>(null);
 
     /// <summary>Compacts the log by discarding commits before a position.</summary>

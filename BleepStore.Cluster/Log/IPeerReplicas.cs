@@ -13,6 +13,9 @@ internal interface IPeerReplicas
     /// <summary>Queries the replication progress of every peer.</summary>
     Task<ImmutableArray<ReplicaProgress>> GetProgressAsync(CancellationToken cancellationToken);
 
-    /// <summary>Starts a snapshot transfer from a peer that is past a position. Returns null if no such peer is reachable.</summary>
+    /// <summary>
+    /// Starts a snapshot transfer from a peer whose replica is newer than the given log position. Returns null if no such peer is
+    /// reachable.
+    /// </summary>
     Task<SnapshotTransfer?> OpenSnapshotAsync(long position, CancellationToken cancellationToken);
 }

@@ -7,8 +7,9 @@ using Google.Protobuf;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies them from
-/// etcd. The old head gets a newer format number, so that servers without log support exit.
+/// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies
+/// them from etcd. The format number in the old head (the row of store-wide state that every commit rewrites) is increased, so that servers
+/// from releases without the log exit.
 /// </summary>
 internal sealed class LegacyRowMigration(EtcdFailoverClient members, string prefix)
 {

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Compacts the log up to the position that is durable on all nodes. If a node lags too far, a quorum is enough, and that node later receives a full
-/// snapshot.
+/// Compacts the log up to the position that is durable on all nodes. If a node lags too far, the position needs to be durable only on a
+/// quorum, and the lagging node later receives a full snapshot.
 /// </summary>
 internal sealed class LogCompactor : IAsyncDisposable
 {
@@ -80,7 +80,8 @@ internal sealed class LogCompactor : IAsyncDisposable
         }
 
         own = _replica.Synced;
-        // Positions approximate commit counts. Commits from before this process started are not counted.
+        // The difference between two positions approximates the number of commits between them. Commits from before this process started
+        // are not counted.
         _retainedFrom = _retainedFrom == 0 ? own : Math.Max(_retainedFrom, _compacted);
         var isOverLimit = own - _retainedFrom > _maxCommits || await _log.GetSizeAsync(cancellationToken) > MaxLogBytes;
         var end = GetCompactionPoint(own, await _peers.GetProgressAsync(cancellationToken), isOverLimit);

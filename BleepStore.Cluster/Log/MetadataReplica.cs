@@ -7,8 +7,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Keeps the local metadata replica up to date with the commit log, or replaces it with a peer's snapshot if the log has been compacted past it. A
-/// replica is deleted only after its replacement is complete, because replicas hold the only copy of compacted commits.
+/// Keeps the local metadata replica up to date with the commit log. If log compaction has discarded commits that the replica still needs,
+/// the replica is replaced with a peer's snapshot. A replica is deleted only after its replacement is complete, because replicas hold the
+/// only copy of compacted commits.
 /// </summary>
 internal sealed class MetadataReplica : IAsyncDisposable
 {
@@ -123,7 +124,8 @@ internal sealed class MetadataReplica : IAsyncDisposable
             }
             catch (RowStoreException e)
             {
-                // Requests normally report an unavailable log. A starting server gets no requests, so log the error here.
+                // Normally, failing requests reveal that the commit log is unavailable. A starting server gets no requests, so report the
+                // error here.
                 View.Error = e.Message;
                 if (View.File is null && _time.GetElapsedTime(_lastLoggedAt) > StartupLogInterval)
                 {
@@ -194,7 +196,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
         return isRecovering;
     }
 
-    /// <summary>Restarts the log from the local replica, superseding its current contents.</summary>
+    /// <summary>Restarts the log from the local replica, superseding the log's current contents.</summary>
     private async ValueTask RestartLogAsync(ReplicaPosition applied, CancellationToken cancellationToken)
     {
         var latest = await _log.FindHeadAsync(cancellationToken);
@@ -265,7 +267,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
         {
             commits.Add(batch);
 
-            // A new, empty file is now valid, because the log is complete from its first commit.
+            // If the replica file is new and empty, it can now serve reads, because the log is delivering every commit from the first one.
             View.Begin(_file!);
             View.OnReceived(commits.Position);
             while (commits.IsFull)

@@ -14,7 +14,9 @@ internal sealed class PeerReplicas : IPeerReplicas, IDisposable
     private readonly TimeProvider _time;
     private ImmutableArray<Peer> _peers;
 
-    /// <summary>Starts with the known peers, and treats all of them as voters until the membership is read.</summary>
+    /// <summary>
+    /// Starts with the known peers, and treats all of them as voters (members that count toward the quorum) until the membership is read.
+    /// </summary>
     public PeerReplicas(IEnumerable<ClusterPeer> peers, ClusterCertificates certificates, TimeProvider time)
     {
         (_certificates, _time) = (certificates, time);
@@ -37,7 +39,9 @@ internal sealed class PeerReplicas : IPeerReplicas, IDisposable
     public async Task<ReplicaStatus?> FindAsync(ClusterPeer peer, CancellationToken cancellationToken)
         => _peers.FirstOrDefault(known => known.Client.Peer == peer) is { } match ? await FindAsync(match, cancellationToken) : null;
 
-    /// <summary>Waits briefly for the remaining nodes to reach a position, and returns the IDs of those still behind.</summary>
+    /// <summary>
+    /// Waits briefly for all peers except <paramref name="leaving"/> to reach a log position, and returns the IDs of those still behind.
+    /// </summary>
     public async Task<ImmutableArray<string>> FindBehindAsync(long position, ClusterPeer leaving, CancellationToken cancellationToken)
     {
         var since = _time.GetTimestamp();

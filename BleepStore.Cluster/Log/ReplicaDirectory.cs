@@ -5,7 +5,8 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// The directory of replica files, named <c>rows-{number}.db</c>. The highest number is current, so one rename replaces the replica atomically.
+/// The directory of replica files, named <c>rows-{number}.db</c>. The file with the highest number is current, so one rename replaces the
+/// replica atomically.
 /// </summary>
 internal sealed class ReplicaDirectory(string path)
 {
@@ -19,8 +20,8 @@ internal sealed class ReplicaDirectory(string path)
     public string First => PathOf(1);
 
     /// <summary>
-    /// True from <see cref="Recover"/> until the log has been restarted. During that time, the local replica takes precedence over the log and other
-    /// nodes.
+    /// True from <see cref="Recover"/> until the cluster's commit log has been restarted from this replica. During that time, the local
+    /// replica takes precedence over the log and other nodes.
     /// </summary>
     public bool IsRecovering => File.Exists(RecoveryMarker);
 

@@ -9,8 +9,9 @@ using SQLitePCL;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// The SQLite file that holds a node's metadata replica. Commits are applied without fsync because they are durable in the log; <see cref="Sync"/>
-/// reports how much of the log is no longer needed. After a crash, the file holds a consistent earlier state. Only one thread may write.
+/// The SQLite file that holds a node's metadata replica. Commits are applied without fsync because they are durable in the cluster's commit
+/// log. <see cref="Sync"/> flushes the file and returns the position up to which this node no longer needs that log. After a crash, the
+/// file holds a consistent earlier state. Only one thread may write.
 /// </summary>
 internal sealed class ReplicaFile : IRowReader
 {

@@ -2,7 +2,10 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>Reads the local replica, overlaying buffered commits on the file. A read that needs a later commit waits briefly for it.</summary>
+/// <summary>
+/// Reads this node's metadata replica, including commits that are buffered in memory but not yet written to the replica file. A read that
+/// needs a commit that has not arrived waits briefly for it.
+/// </summary>
 /// <param name="onStalled">Called when a read times out and no commit arrived during the wait.</param>
 internal sealed class ReplicaView(TimeProvider time, Action onStalled)
 {
@@ -78,7 +81,10 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
         }
     }
 
-    /// <summary>Waits for a head after a position. Returns null on timeout.</summary>
+    /// <summary>
+    /// Waits for a commit after the given log position and returns the new head (the row of store-wide state that every commit rewrites).
+    /// Returns null on timeout.
+    /// </summary>
     public async ValueTask<HeadRow?> WaitForHeadAsync(long position, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var arrived = _received.WaitForAsync(position + 1);
@@ -98,7 +104,7 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
         HeadRow? FindHead() => _commits?.Latest is { } place && place.Position > position ? new HeadRow(place.Position, place.Head) : null;
     }
 
-    /// <summary>Returns the file if it is past a position, otherwise null.</summary>
+    /// <summary>Returns the file if it contains a commit after the given log position, otherwise null.</summary>
     public ReplicaFile? FindPast(long position) => TryReach(position + 1);
 
     /// <summary>Sets or clears the commit buffer to overlay on the file.</summary>

@@ -4,7 +4,9 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>A row store in which every node keeps a full local replica, synchronized through a shared commit log.</summary>
+/// <summary>
+/// A key-value store for metadata rows in which every node keeps a full local replica, synchronized through a shared commit log.
+/// </summary>
 internal sealed class ReplicatedRowStore : IRowStore
 {
     // Batches are small because every etcd member keeps several thousand recent commits in memory.
@@ -46,7 +48,10 @@ internal sealed class ReplicatedRowStore : IRowStore
 
     /// <summary>Opens the store and starts following the log. The store takes ownership of the log.</summary>
     /// <param name="directory">The directory of the local replica.</param>
-    /// <param name="maxCommits">The number of commits to retain for an unavailable node. Null for a CLI command, which may run alongside the server.</param>
+    /// <param name="maxCommits">
+    /// The number of commits to keep in the log so that an unavailable node can catch up. Null for a CLI command, which may run alongside
+    /// the server.
+    /// </param>
     /// <param name="logMessage">Receives replication errors.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The store owns them.")]
     public static ReplicatedRowStore Open(ICommitLog log, IPeerReplicas others, string directory, int? maxCommits, TimeProvider time, Action<string> logMessage)

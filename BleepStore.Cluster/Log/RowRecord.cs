@@ -7,7 +7,7 @@ namespace BleepStore.Cluster.Log;
 /// <summary>Identifies the last commit applied to a replica.</summary>
 /// <param name="Position">The commit's log position, or 0 if there is none.</param>
 /// <param name="Number">The consecutive commit number.</param>
-/// <param name="Head">The head after the commit.</param>
+/// <param name="Head">The head (the row of store-wide state that every commit rewrites) as of this commit.</param>
 internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemory<byte> Head)
 {
     /// <summary>The state before the first commit.</summary>
@@ -48,7 +48,10 @@ internal static class RowRecord
         return writer.Written.ToArray();
     }
 
-    /// <summary>Encodes a placeholder commit that starts a log from rows stored elsewhere.</summary>
+    /// <summary>
+    /// Encodes a placeholder commit, which starts a log for existing metadata. It contains no rows, so a replica must get them from a
+    /// snapshot.
+    /// </summary>
     public static byte[] EncodePlaceholder(RecordWriter writer, ReadOnlySpan<byte> head)
     {
         writer.Begin();

@@ -52,7 +52,7 @@ public sealed class ClusterCertificates : IDisposable
             names.AddDnsName(host);
         }
 
-        // etcd also checks a peer's source address, which can be any local address.
+        // etcd also checks a peer's source address, so the certificate lists every IP address of this node.
         var own = NetworkInterface.GetAllNetworkInterfaces().SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(address => address.Address);
         foreach (var address in own.Append(IPAddress.Loopback).Append(advertised ?? IPAddress.Loopback).Distinct())
         {

@@ -38,7 +38,7 @@ internal sealed class PeerClient : IDisposable
 
     public ClusterPeer Peer { get; }
 
-    /// <summary>True if the peer has missed a replica since its last repair request.</summary>
+    /// <summary>True if sending a blob to the peer has failed since this node last asked the peer to fetch its missing blobs.</summary>
     public bool HasMissed { get; set; }
 
     /// <summary>Stores a replica on the peer. It is durable on return.</summary>
@@ -95,7 +95,7 @@ internal sealed class PeerClient : IDisposable
         }
     }
 
-    /// <summary>Opens a metadata snapshot stream. Returns null if the peer's replica is not past the position.</summary>
+    /// <summary>Opens a metadata snapshot stream. Returns null if the peer's metadata has no commit after the given log position.</summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<Stream?> OpenRowsAsync(long position, CancellationToken cancellationToken)
     {
@@ -132,7 +132,9 @@ internal sealed class PeerClient : IDisposable
         return new NodeState(peer ?? Peer, await response.Content.ReadAsStringAsync(cancellationToken) == PeerProtocol.IsNew);
     }
 
-    /// <summary>Requests a repair, and returns the number of the pass that will cover all current blobs.</summary>
+    /// <summary>
+    /// Asks the peer to fetch its missing blobs. Returns the number of the repair pass that will cover all current blobs.
+    /// </summary>
     /// <param name="leaving">The ID of a node being removed, or an empty string.</param>
     public Task<long> RequestRepairAsync(string leaving, CancellationToken cancellationToken)
         => SendRepairRequestAsync(HttpMethod.Post, leaving.Length == 0 ? PeerProtocol.Repair : $"{PeerProtocol.Repair}?leaving={Uri.EscapeDataString(leaving)}", cancellationToken);

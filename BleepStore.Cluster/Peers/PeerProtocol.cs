@@ -16,10 +16,15 @@ internal static class PeerProtocol
 
     public const string IsNew = "new";
 
-    /// <summary>POST requests a repair pass. GET returns the last completed pass.</summary>
+    /// <summary>
+    /// POST requests a repair pass, in which the node fetches its missing blobs. GET returns the number of the last completed pass.
+    /// </summary>
     public const string Repair = "/repair";
 
-    /// <summary>GET streams a metadata snapshot if the replica is past the <c>after</c> position. HEAD returns the replica status.</summary>
+    /// <summary>
+    /// GET streams a metadata snapshot if the node's metadata replica is newer than the log position in the <c>after</c> parameter. HEAD
+    /// returns the replica status.
+    /// </summary>
     public const string Rows = "/rows";
 
     /// <summary>The replica's durable log position.</summary>

@@ -4,7 +4,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Dispatch;
 
-/// <summary>Tracks in-flight events and records their delivery results in batches, either removing or dead-lettering each event.</summary>
+/// <summary>
+/// Tracks in-flight events and records their delivery results in batches. A delivered event is removed from the queue, and an undeliverable
+/// event becomes a dead letter.
+/// </summary>
 internal sealed class DeliveryTracker(string target, DispatchContext dispatch) : IDisposable
 {
     private const int RowsPerCommand = 1000;
@@ -74,7 +77,8 @@ internal sealed class DeliveryTracker(string target, DispatchContext dispatch) :
         var letters = batch.Select(end => end.Letter).OfType<DeadLetter>().ToImmutableArray();
         if (letters.Length > 0)
         {
-            // Untrack them first, so that an immediately requeued event is not skipped as still in flight.
+            // Stop tracking the events before they become dead letters. Otherwise, one that is requeued immediately would be skipped as
+            // still in flight.
             Untrack(letters.Select(letter => letter.Event.Place));
             await dispatch.Metadata.ExecuteAsync(new GiveUpEvents { Time = dispatch.Time.GetUtcNow(), Letters = letters }, CancellationToken.None);
         }

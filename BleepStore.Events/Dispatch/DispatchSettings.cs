@@ -1,6 +1,6 @@
 namespace BleepStore.Events.Dispatch;
 
-/// <summary>The policy for a full outbox.</summary>
+/// <summary>The policy for a full outbox. The outbox is the queue of undelivered events in the metadata store.</summary>
 public enum FullOutbox
 {
     /// <summary>Reject requests that would produce events until the outbox has capacity. No events are lost.</summary>

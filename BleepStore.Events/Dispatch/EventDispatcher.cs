@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Dispatch;
 
 /// <summary>The dependencies shared by the event dispatchers.</summary>
-/// <param name="Metadata">The store that contains the outbox.</param>
+/// <param name="Metadata">The store that contains the outbox, the queue of undelivered events.</param>
 /// <param name="Formatter">Converts outbox rows to messages.</param>
 public sealed record DispatchContext(IMetadataStore Metadata, EventFormatter Formatter, DispatchSettings Settings, IDispatchObserver Observer, TimeProvider Time);
 

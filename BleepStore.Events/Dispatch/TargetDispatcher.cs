@@ -6,8 +6,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Dispatch;
 
 /// <summary>
-/// Delivers one target's events concurrently while preserving per-key order. Memory use is bounded by the number of in-flight events, regardless of
-/// the backlog.
+/// Delivers events from the outbox (the queue of undelivered events) to one broker or webhook. Events are sent concurrently, but those for
+/// the same object key stay in order. Memory use is bounded by the number of in-flight events, regardless of the backlog.
 /// </summary>
 internal sealed class TargetDispatcher : IAsyncDisposable
 {
@@ -125,7 +125,10 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         return page.Length >= PageSize || Volatile.Read(ref _position) < 0;
     }
 
-    /// <summary>Groups rows into messages. Each row is one message, except that a native batch delete event combines all its rows.</summary>
+    /// <summary>
+    /// Groups rows into messages. Each row is one message, except that the rows of a batch delete form a single message in BleepStore's own
+    /// event format.
+    /// </summary>
     private static IEnumerable<ImmutableArray<OutboxEvent>> Group(IEnumerable<OutboxEvent> rows)
     {
         var batch = ImmutableArray.CreateBuilder<OutboxEvent>();
@@ -199,7 +202,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             }
             catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
             {
-                // Treat an unexpected error as a rejection, so that the event is neither lost nor blocks delivery forever.
+                // Treat an unexpected error as a rejection, so that the event is not lost and does not block later events forever.
                 reason = $"{e.GetType().Name}: {e.Message}";
             }
 

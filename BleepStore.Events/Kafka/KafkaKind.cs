@@ -23,7 +23,8 @@ internal static class KafkaKind
         Missing = RuntimeFeature.IsDynamicCodeSupported ? null : NotInNative,
     };
 
-    // The client uses reflection and needs a separate native library. This feature check lets Native AOT trim it.
+    // The Kafka client uses reflection and needs a separate native library. This feature check lets Native AOT trim the client from the
+    // build.
     private static KafkaSink Create(SinkSettings settings) => RuntimeFeature.IsDynamicCodeSupported
         ? new KafkaSink(settings)
         : throw new NotSupportedException(NotInNative);

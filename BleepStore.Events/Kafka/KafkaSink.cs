@@ -3,7 +3,10 @@ using Confluent.Kafka;
 
 namespace BleepStore.Events.Kafka;
 
-/// <summary>Publishes events to Kafka, keyed by subject, and waits for all in-sync replicas to acknowledge them.</summary>
+/// <summary>
+/// Publishes events to Kafka and waits for all in-sync replicas to acknowledge them. The Kafka message key is the event's subject: its
+/// bucket and object key.
+/// </summary>
 internal sealed class KafkaSink : IEventSink
 {
     // Set high so that the broker, not the client, enforces the size limit.

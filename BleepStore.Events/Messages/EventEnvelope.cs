@@ -4,12 +4,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Messages;
 
-/// <summary>Serializes BleepStore's native bucket, upload and object events.</summary>
+/// <summary>Serializes bucket, upload and object events in BleepStore's own format, as opposed to the S3 notification format.</summary>
 public static class EventEnvelope
 {
     private const string Source = "bleepstore";
 
-    /// <summary>Writes one event. For a batch delete, pass all of its rows.</summary>
+    /// <summary>Writes one event. A batch delete is queued as one row per key; pass all of those rows.</summary>
     public static void Write(Utf8JsonWriter json, ImmutableArray<OutboxEvent> rows)
     {
         var row = rows[0];

@@ -6,13 +6,15 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Events.Messages;
 
-/// <summary>Converts outbox rows to broker messages.</summary>
+/// <summary>Converts rows of the outbox (the queue of undelivered events) to broker messages.</summary>
 public sealed class EventFormatter(S3EventRecord records)
 {
     // Messages are not embedded in HTML, so use relaxed escaping to keep names readable.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>True to format native events as CloudEvents 1.0. S3 notifications always use the AWS format.</summary>
+    /// <summary>
+    /// True to format native events (BleepStore's own event types) as CloudEvents 1.0. S3 notifications always use the AWS format.
+    /// </summary>
     public bool UsesCloudEvents { get; init; }
 
     /// <summary>Formats one row, or all rows of a native batch delete event, as a message.</summary>

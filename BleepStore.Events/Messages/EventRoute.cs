@@ -1,6 +1,9 @@
 namespace BleepStore.Events.Messages;
 
-/// <summary>The destination and format of an outbox row: <c>name</c> for a native event, or <c>name/configuration</c> for an S3 bucket notification.</summary>
+/// <summary>
+/// The destination and format of a queued event: <c>name</c> for a native event (one in BleepStore's own format), or
+/// <c>name/configuration</c> for an S3 bucket notification.
+/// </summary>
 /// <param name="Target">Name of the target.</param>
 /// <param name="ConfigurationId">The bucket notification configuration id, or null for a native event.</param>
 public readonly record struct EventRoute(string Target, string? ConfigurationId)

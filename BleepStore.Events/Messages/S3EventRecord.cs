@@ -54,7 +54,9 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         json.WriteEndObject();
     }
 
-    /// <summary>Formats the sequencer that orders a key's events. Its width is fixed, so it sorts correctly as a string.</summary>
+    /// <summary>
+    /// Formats the sequencer that orders the events for one object key. Its width is fixed, so it sorts correctly as a string.
+    /// </summary>
     public static string Sequencer(OutboxEvent row) => row.Order.ToString("X16", CultureInfo.InvariantCulture);
 
     /// <summary>Formats a timestamp as in S3 notifications.</summary>

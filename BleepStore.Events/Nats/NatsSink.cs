@@ -94,7 +94,7 @@ internal sealed class NatsSink : IEventSink
         }
     }
 
-    // Unless the server responded, the client logs the cause of a connection failure but omits it from the exception.
+    // If a connection fails before the NATS server responds, the NATS client logs the cause but omits it from the exception.
     private static string Describe(Exception exception, NatsSession? session) => exception switch
     {
         OperationCanceledException => session is { IsOpen: false } ? "the connection was lost" : "the request timed out",

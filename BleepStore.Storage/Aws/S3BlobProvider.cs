@@ -40,7 +40,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             Key = prefix + target.Name,
             InputStream = content,
             AutoCloseStream = false,
-            // Sign the whole payload instead; every S3 server verifies that.
+            // Sign the whole payload instead of each chunk, because every S3 server verifies a whole-payload signature.
             UseChunkEncoding = false,
             IfNoneMatch = target.MustBeNew ? IfNotExists : null,
         };
@@ -167,7 +167,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         }
     }
 
-    // A continuation token is a key and a version or upload id, separated by NUL, which keys cannot contain.
+    // A continuation token has two fields: an object key, then a version id or an upload id. NUL separates them because keys cannot contain
+    // it.
     private static (string? Key, string? Id) Split(string? next) => next?.Split('\0') is [var key, var id] ? (key, id.Length == 0 ? null : id) : (null, null);
 
     private static FaultKind KindOf(AmazonS3Exception e) => e.ErrorCode switch

@@ -6,7 +6,7 @@ namespace BleepStore.Storage.Aws;
 /// <summary>Opens a storage backend on Amazon S3 or an S3-compatible server.</summary>
 public static class S3ObjectStorage
 {
-    /// <summary>Opens the backend and reads its store identity.</summary>
+    /// <summary>Opens the backend and reads <c>store.json</c>, which identifies the store that owns the blobs.</summary>
     /// <param name="client">A client with retries disabled. The backend takes ownership of it.</param>
     /// <param name="bucket">The name of an existing bucket.</param>
     /// <param name="prefix">The key prefix for all objects. May be empty.</param>

@@ -76,8 +76,8 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     }
 
     /// <summary>
-    /// Deletes one version, or the blob and its snapshots if no version is given. Azure cannot delete the current version by id, so the base blob is
-    /// deleted first (unless it has been overwritten), which makes that version noncurrent.
+    /// Deletes one version, or the blob and its snapshots if no version is given. Azure cannot delete the current version by id. To make
+    /// that version noncurrent, this method first deletes the blob by name, unless the blob has been overwritten in the meantime.
     /// </summary>
     public async Task DeleteAsync(ObjectName name, CancellationToken cancellationToken)
     {
@@ -208,8 +208,8 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
                 cancellationToken)).Value.VersionId ?? "";
 
         /// <summary>
-        /// Discards uncommitted blocks, which Azure otherwise keeps for a week, by committing and deleting an empty blob. Skipped for key-named blobs
-        /// because readers would see the empty blob.
+        /// Discards uncommitted blocks, which Azure otherwise keeps for a week, by committing and deleting an empty blob. Does nothing for
+        /// a blob that is named after its S3 key, because other programs that read the container would see the empty blob.
         /// </summary>
         public async Task AbortAsync(CancellationToken cancellationToken)
         {

@@ -6,7 +6,7 @@ namespace BleepStore.Storage.Azure;
 /// <summary>Opens a storage backend on Azure Blob Storage.</summary>
 public static class AzureObjectStorage
 {
-    /// <summary>Opens the backend and reads its store identity.</summary>
+    /// <summary>Opens the backend and reads <c>store.json</c>, which identifies the store that owns the blobs.</summary>
     /// <param name="connectionString">The storage account connection string, including the account key.</param>
     /// <param name="container">The name of an existing container.</param>
     /// <param name="prefix">The name prefix for all blobs. May be empty.</param>

@@ -17,7 +17,7 @@ public static class Crc32C
     private const uint One = 1u << 31;
     private const uint XToTheEighth = 1u << 23;
 
-    // Large enough to amortize the combine step (8 lookups), small enough to leave a short tail in a 64 KiB frame.
+    // Large enough to amortize the combine step (8 lookups), and small enough that little of a 64 KiB input is left for the slower loops.
     private const int LongBlock = 4096;
     private const int ShortBlock = 256;
 

@@ -76,8 +76,8 @@ public interface IStorageFile : IDisposable
     void Sync();
 
     /// <summary>
-    /// Drops the file's clean pages from the page cache. Call this before overwriting a file left by an earlier process: after a failed sync, the
-    /// cache may hold data that never reached the disk, and in-place overwrites of that data may also be lost.
+    /// Drops the file's clean pages from the page cache. Call this before overwriting a file left by an earlier process: after a failed
+    /// sync, the cache may hold data that never reached the disk, and new data written over those cached pages may be lost as well.
     /// </summary>
     void Forget()
     {

@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.FileSystem;
 
 /// <summary>
-/// Dedicated threads for blocking disk calls. A sync can block indefinitely and the thread pool adds only one or two threads per second, so running a
-/// burst of syncs there would stall all requests, including cached reads.
+/// Dedicated threads for blocking disk calls. A sync can block indefinitely and the thread pool adds only one or two threads per second, so
+/// running a burst of syncs on the thread pool would stall all requests, including cached reads.
 /// </summary>
 /// <remarks>Threads start on demand up to a limit. Additional jobs wait in FIFO order.</remarks>
 public sealed class SyncThreads : IDisposable

@@ -3,7 +3,7 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>Encodes a new blob's data as a sequence of stored frames.</summary>
+/// <summary>Encodes a new blob's data as a sequence of frames, which are blocks of up to 64 KiB.</summary>
 internal abstract class BlobEncoder
 {
     /// <summary>The number of data bytes in a full frame.</summary>

@@ -3,7 +3,7 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>The format of a blob at a provider: a sequence of independently verifiable chunks.</summary>
+/// <summary>The format of a blob at a storage provider such as S3: a sequence of independently verifiable chunks.</summary>
 internal abstract class BlobFormat
 {
     /// <summary>The number of data bytes per chunk. The last chunk may be shorter.</summary>
@@ -22,8 +22,10 @@ internal abstract class BlobFormat
     public abstract bool IsValid(long chunk, ReadOnlySpan<byte> stored);
 }
 
-/// <summary>Frames with checksums, see <see cref="FrameLayout"/>.</summary>
-/// <param name="checksumSeed">The blob id that seeds the checksums. A server-side copy keeps the id of its source.</param>
+/// <summary>A format in which each chunk, called a frame, ends with its own checksum. See <see cref="FrameLayout"/>.</summary>
+/// <param name="checksumSeed">
+/// The blob id that seeds the checksums. A server-side copy keeps the seed of the blob that it was copied from.
+/// </param>
 internal sealed class FramedFormat(BlobId checksumSeed) : BlobFormat
 {
     public BlobId ChecksumSeed => checksumSeed;
@@ -35,7 +37,7 @@ internal sealed class FramedFormat(BlobId checksumSeed) : BlobFormat
     public override bool IsValid(long chunk, ReadOnlySpan<byte> stored) => FrameLayout.IsValid(checksumSeed, chunk, stored);
 }
 
-/// <summary>Unmodified data that other programs can read. The metadata holds a little-endian CRC-32C for each MiB.</summary>
+/// <summary>Unmodified data that other programs can read. BleepStore's metadata holds a little-endian CRC-32C for each MiB.</summary>
 internal sealed class PlainFormat(ReadOnlyMemory<byte> checksums) : BlobFormat
 {
     /// <summary>The number of bytes covered by each checksum.</summary>

@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Uploads one blob to a provider, sending each part while the next is buffered. The last part is held back until the source ends successfully. A
-/// blob that fits in one part is sent in a single request.
+/// Uploads one blob to a storage provider such as S3, sending each part while the next is buffered. The last part is held back until the
+/// source ends successfully. A blob that fits in one part is sent in a single request.
 /// </summary>
 /// <param name="target">The object to create.</param>
 /// <param name="encoder">Encodes the data for storage.</param>
@@ -58,7 +58,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
         return Math.Max(DefaultPartSize, (minimum / FrameLayout.FrameSize + 1) * FrameLayout.FrameSize);
     }
 
-    /// <summary>Reads and encodes the next frame. Returns null at the end of the source.</summary>
+    /// <summary>Reads and encodes the next frame (a block of up to 64 KiB). Returns null at the end of the source.</summary>
     private async ValueTask<(byte[] Bytes, int Length)?> ReadFrameAsync(Stream content, CancellationToken cancellationToken)
     {
         var frame = Part.Rent();
@@ -132,7 +132,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
     }
 
     /// <summary>
-    /// Uploads a single-part blob. For a key-named object, a retry first checks whether the previous attempt succeeded, to avoid a duplicate version.
+    /// Uploads a single-part blob. For an object that is named after its S3 key, a retry first checks whether the previous attempt
+    /// succeeded, to avoid a duplicate version.
     /// </summary>
     private async Task<string> PutAsync(CancellationToken cancellationToken)
     {
@@ -143,7 +144,10 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
             _part);
     }
 
-    /// <summary>Returns the version created by an attempt whose response was lost, or null. This upload is the blob's only writer.</summary>
+    /// <summary>
+    /// Returns the version created by an attempt whose response was lost, or null. This upload is the blob's only writer, so a matching
+    /// object must come from one of its attempts.
+    /// </summary>
     private async Task<string?> FindUploadedVersionAsync(CancellationToken cancellationToken, int? attempts = null)
     {
         try
@@ -157,7 +161,10 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
         }
     }
 
-    /// <summary>Makes one cleanup attempt. The sweep after the next restart handles anything left behind.</summary>
+    /// <summary>
+    /// Tries once to remove the failed upload. After the next restart, the background scan for unreferenced blobs removes anything left
+    /// behind.
+    /// </summary>
     private async Task RemoveAsync(bool mayExist)
     {
         try

@@ -3,11 +3,14 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>Version 1 of the blob format used at providers. Each frame can be verified independently, which allows verified range reads.</summary>
+/// <summary>
+/// Version 1 of the blob format used at storage providers such as S3. A blob is split into blocks called frames. Each frame can be verified
+/// independently, which allows verified range reads.
+/// </summary>
 /// <remarks>
-/// A blob consists of 65,536-byte frames; the last may be shorter. A frame holds up to 65,532 data bytes followed by the little-endian CRC-32C of the
-/// blob id (16 bytes, big-endian), the frame number (u64, little-endian) and the data. An empty blob has no frames. Any other format must be
-/// identified in the blob's locator.
+/// A blob consists of 65,536-byte frames; the last may be shorter. A frame holds up to 65,532 data bytes followed by the little-endian
+/// CRC-32C of the blob id (16 bytes, big-endian), the frame number (u64, little-endian) and the data. An empty blob has no frames. Any
+/// other format must be identified in the blob's locator, the string in the metadata that says how the blob is stored.
 /// </remarks>
 internal static class FrameLayout
 {

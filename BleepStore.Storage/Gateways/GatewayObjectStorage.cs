@@ -4,10 +4,10 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Stores each blob at a storage provider as the object <c>{prefix}{blob id}</c>, in the <see cref="FrameLayout"/> format. <c>{prefix}store.json</c>
-/// identifies the owning store. With <see cref="ObjectNaming.Key"/>, unencrypted single-blob objects are stored unmodified as
-/// <c>{prefix}{bucket}/{key}</c> so that other programs can read them, and provider version ids distinguish overwrites. <see cref="ObjectLocator"/>
-/// maps a blob to its provider object.
+/// Stores each blob at a storage provider as the object <c>{prefix}{blob id}</c>, in the <see cref="FrameLayout"/> format.
+/// <c>{prefix}store.json</c> identifies the owning store. With <see cref="ObjectNaming.Key"/>, an unencrypted S3 object that consists of
+/// one blob is instead stored unmodified as <c>{prefix}{bucket}/{key}</c>, so that other programs can read it. The provider's version ids
+/// then distinguish blobs written to the same key. <see cref="ObjectLocator"/> maps a blob to its provider object.
 /// </summary>
 public sealed class GatewayObjectStorage : IObjectStorage
 {
@@ -48,7 +48,10 @@ public sealed class GatewayObjectStorage : IObjectStorage
     /// <summary>The id of the owning store (32 hex digits), or null if the location is unclaimed.</summary>
     public string? StoreId => _identity?.StoreId;
 
-    /// <summary>The highest boot number that may have written to this location, or 0 if it is unclaimed.</summary>
+    /// <summary>
+    /// The highest boot number that may have been used to write here, or 0 if the location is unclaimed. The boot number increases with
+    /// each server start.
+    /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
     internal IOwnerFile OwnerFile { get; }
@@ -144,7 +147,10 @@ public sealed class GatewayObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>A full copy runs at the provider without verification. Any corruption is copied too, and is detected when the copy is read.</remarks>
+    /// <remarks>
+    /// The provider copies a whole blob itself, so the checksums are not verified. Any corruption is copied too, and is detected when the
+    /// copy is read.
+    /// </remarks>
     public async ValueTask<StoredBlob> CopyAsync(
         StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
     {
@@ -219,7 +225,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return;
         }
 
-        // A key-named upload does not identify its boot, so use its age to decide whether it is abandoned.
+        // An upload named after its S3 key has no boot number in its name, so use its age to decide whether it is abandoned.
         var cutoff = _time.GetUtcNow() - MaxUploadAge;
         await _calls.WaitForInFlightRequestsAsync(cancellationToken);
         string? next = null;
@@ -257,7 +263,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoredBlob> CopyWholeAsync(StoredBlob source, BlobAddress address, CancellationToken cancellationToken)
     {
-        // Framed data is not readable by other programs, so its copy is always named by id.
+        // Other programs cannot read data with embedded checksums, so a copy of such data is always named by id.
         var locator = ObjectLocator.Of(source);
         var target = locator.Format is PlainFormat ? TargetOf(address) : new NewObject(address.Id.ToString());
         try

@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// The provider operations on which <see cref="GatewayObjectStorage"/> builds a storage backend. Implementations are thread-safe and do not retry.
-/// They throw the provider SDK's exceptions, which <see cref="Classify"/> maps to a fault kind.
+/// The operations of a storage provider, such as S3, on which <see cref="GatewayObjectStorage"/> builds a storage backend. Implementations
+/// are thread-safe and do not retry. They throw the provider SDK's exceptions, which <see cref="Classify"/> maps to a fault kind.
 /// </summary>
 internal interface IBlobProvider : IAsyncDisposable
 {
@@ -60,7 +60,9 @@ internal interface IBlobProvider : IAsyncDisposable
 internal interface IProviderUpload
 {
     /// <summary>Uploads a part. Part numbers start at 1. Safe to retry.</summary>
-    /// <param name="isLast">True for the final part. The source has been verified, so the provider may publish the object.</param>
+    /// <param name="isLast">
+    /// True for the final part. All of the blob's data has been read and verified by then, so the provider may publish the object.
+    /// </param>
     Task AddAsync(int number, Part part, bool isLast, CancellationToken cancellationToken);
 
     /// <summary>Publishes the object if the final part did not. Returns its version id, which is empty without versioning.</summary>

@@ -1,10 +1,10 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Maps a blob to its provider object. The text form is stored in the metadata and has three variants. An empty string means that the blob id is both
-/// the object name and the checksum seed. 32 hex digits specify a different seed. In <c>v1|version|form|name</c>, <c>version</c> is the provider's
-/// version id, <c>form</c> is the seed (or, for unframed data, <c>=</c> followed by Base64 checksums), and <c>name</c> is the object name if it
-/// differs from the blob id.
+/// Maps a blob to its provider object. The text form is stored in the metadata and has three variants. An empty string means that the blob
+/// id is both the object name and the seed of the checksums embedded in the data. A string of 32 hex digits is a seed that differs from the
+/// blob id. In <c>v1|version|form|name</c>, <c>version</c> is the provider's version id, <c>form</c> is the seed (or, for data without
+/// embedded checksums, <c>=</c> followed by Base64 checksums), and <c>name</c> is the object name if it differs from the blob id.
 /// </summary>
 /// <param name="Object">The object's name and version.</param>
 /// <param name="Format">The format of the object's data.</param>

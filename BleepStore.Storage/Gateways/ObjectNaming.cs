@@ -21,7 +21,9 @@ internal static class KeyNames
     // Azure limits the number of path segments.
     private const int MaximumSegments = 250;
 
-    /// <summary>Returns the object name, or null if the key is not portable or the blob is encrypted or an upload part.</summary>
+    /// <summary>
+    /// Returns the object name. Returns null for an encrypted blob, an upload part, or a key that is not valid at every provider.
+    /// </summary>
     public static string? Of(BlobAddress address)
     {
         if (address.IsPart || address.IsEncrypted || address.Bucket.Length == 0 || address.Key.Length == 0)

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// A seekable stream over the frames sent in one request. The frames stay in memory until the provider acknowledges them, so the request can be
-/// retried.
+/// A seekable stream over the frames (blocks of up to 64 KiB) sent in one request to a storage provider. The frames stay in memory until
+/// the provider acknowledges them, so the request can be retried.
 /// </summary>
 internal sealed class Part : ReadOnlyStream
 {
@@ -28,7 +28,7 @@ internal sealed class Part : ReadOnlyStream
         set => _position = value;
     }
 
-    /// <summary>Creates a part from unframed data.</summary>
+    /// <summary>Creates a part from raw bytes that fit in one frame, without adding a checksum.</summary>
     public static Part Of(ReadOnlySpan<byte> bytes)
     {
         var part = new Part();

@@ -1,6 +1,6 @@
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>The owner file at a storage provider.</summary>
+/// <summary>Reads and writes <c>owner.json</c> at a storage provider. The file records which metadata database owns the blobs.</summary>
 internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderRetryPolicy calls, bool isVersioned) : IOwnerFile
 {
     private string _lastVersion = "";

@@ -2,7 +2,10 @@ using System.Buffers;
 
 namespace BleepStore.Storage.Gateways;
 
-/// <summary>Streams a range of a provider blob and verifies each frame. If the connection drops, a new request resumes at the first incomplete frame.</summary>
+/// <summary>
+/// Streams a range of a blob from a storage provider and verifies each frame (a block with its own checksum). If the connection drops, a
+/// new request resumes at the first incomplete frame.
+/// </summary>
 internal sealed class ProviderReadStream : ReadOnlyStream
 {
     private readonly IBlobProvider _provider;

@@ -8,7 +8,7 @@ internal sealed record ProviderTimeouts
     /// <summary>The maximum number of attempts per request.</summary>
     public int Attempts { get; init; } = 5;
 
-    /// <summary>The initial retry delay. It doubles with each attempt and is reduced by up to 50% jitter.</summary>
+    /// <summary>The initial retry delay. It doubles with each attempt and is randomly shortened by up to 50%.</summary>
     public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A request times out when no data is sent or received for this long.</summary>
@@ -124,7 +124,8 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         _ => new StorageUnavailableException($"{provider.Location} rejected the request: {fault.Message}", isThrottled: false, cause) { IsPermanent = true },
     };
 
-    // The SDK may still read the body after its attempt was abandoned and the token source disposed.
+    // Restarts the idle timeout. The token source may already be disposed, because the SDK can keep reading the body of an abandoned
+    // attempt.
     private void TryExtend(CancellationTokenSource stall)
     {
         try

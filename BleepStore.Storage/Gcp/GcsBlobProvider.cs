@@ -10,8 +10,8 @@ using Google.Apis.Storage.v1;
 namespace BleepStore.Storage.Gcp;
 
 /// <summary>
-/// Stores blobs in a Google Cloud Storage bucket, optionally under a name prefix. Data is streamed directly through the SDK's HttpClient, because the
-/// SDK's transfer APIs are push-based for downloads and read ahead for uploads.
+/// Stores blobs in a Google Cloud Storage bucket, optionally under a name prefix. Data is streamed directly through the SDK's HttpClient,
+/// because the SDK's download API writes to a stream instead of returning one, and its upload API reads ahead.
 /// </summary>
 /// <param name="service">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> retries. Owned by this instance.</param>
 internal sealed class GcsBlobProvider(StorageService service, string bucket, string prefix) : IBlobProvider

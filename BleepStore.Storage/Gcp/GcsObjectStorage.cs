@@ -10,7 +10,7 @@ namespace BleepStore.Storage.Gcp;
 /// <summary>Opens a storage backend on Google Cloud Storage.</summary>
 public static class GcsObjectStorage
 {
-    /// <summary>Opens the backend and reads its store identity.</summary>
+    /// <summary>Opens the backend and reads <c>store.json</c>, which identifies the store that owns the blobs.</summary>
     /// <param name="credentialsFile">A service account or user credentials file from <c>gcloud</c>, or null for anonymous access.</param>
     /// <param name="endpointUrl">A custom endpoint, or null for the default.</param>
     /// <param name="bucket">The name of an existing bucket.</param>

@@ -5,7 +5,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>Reads a range of a blob file, verifying each frame before returning any of its data. Reads complete synchronously.</summary>
+/// <summary>
+/// Reads a range of a blob file, verifying each frame (a 64 KiB block with its own checksum) before returning any of its data. Reads
+/// complete synchronously.
+/// </summary>
 /// <remarks>
 /// Whole frames are read directly into the caller's buffer, so a buffer of at least 64 KiB avoids a copy. If verification fails, the read throws and
 /// the buffer may contain corrupt data. A small blob takes one open, one read and one close.
@@ -125,7 +128,10 @@ internal sealed class BlobReadStream : ReadOnlyStream
         }
     }
 
-    /// <summary>Reads the header, along with the last checksum page or the whole file when useful. Requests one extra byte to detect trailing data.</summary>
+    /// <summary>
+    /// Reads the header, which is at the end of the file. The same read fetches the last page of checksums if the range starts in the data
+    /// that page covers. A small file is read whole. Requests one extra byte to detect trailing data.
+    /// </summary>
     private void ReadTrailer()
     {
         long stored = BlobLayout.StoredLength(_length);

@@ -6,10 +6,13 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>Writes a blob's data and trailer to an open file, using a pooled buffer to coalesce small reads into large writes.</summary>
+/// <summary>
+/// Writes a blob's data and trailer (the checksums and header that follow the data) to an open file, using a pooled buffer to coalesce
+/// small reads into large writes.
+/// </summary>
 internal sealed class BlobWriter : IDisposable
 {
-    /// <summary>Four frames: large enough to amortize the system call, small enough to stay in the CPU cache.</summary>
+    /// <summary>Four 64 KiB checksum blocks: large enough to amortize the system call, small enough to stay in the CPU cache.</summary>
     public const int BufferSize = 4 * BlobLayout.FrameSize;
 
     // Starting writeback early overlaps disk I/O with hashing and shortens the final sync.
@@ -32,7 +35,8 @@ internal sealed class BlobWriter : IDisposable
         _id = id;
         _declaredLength = declaredLength;
 
-        // A blob that fits in the buffer with its trailer takes one write. The extra byte detects the end of the source or an overrun.
+        // A blob that fits in the buffer with its trailer takes one write. The extra byte detects whether the source is longer than
+        // declared.
         long whole = declaredLength is long length ? BlobLayout.StoredLength(length) + 1 : long.MaxValue;
         _buffer = UploadBuffers.Pool.Rent((int)Math.Min(whole, BufferSize));
         _capacity = Math.Min(_buffer.Length, BufferSize);

@@ -6,12 +6,14 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Storage.Local;
 
 /// <summary>
-/// Stores blobs on the local file system. Small blobs of known length are appended to packs (see <see cref="PackStore"/>) and have a locator. Every
-/// other blob is a separate file, <c>{root}/{last two hex digits}/{blob id}</c>, in the <see cref="BlobLayout"/> format. The file is written under a
-/// temporary name, synced and then renamed, so a partial blob is never visible.
+/// Stores blobs on the local file system. Small blobs of known length are appended to shared files called packs (see
+/// <see cref="PackStore"/>), and their locator records the pack and offset. Every other blob is a separate file,
+/// <c>{root}/{last two hex digits}/{blob id}</c>, in the <see cref="BlobLayout"/> format. The file is written under a temporary name,
+/// synced and then renamed, so a partial blob is never visible.
 /// </summary>
 /// <remarks>
-/// Deletes must be durable on return. The caller then drops its record of the blob, and a boot is swept only once, so a lost delete would leak space.
+/// Deletes must be durable on return. The caller then drops its record of the blob. The blobs written during each server run are checked
+/// for orphans only once, so a blob that reappeared after a crash could use space forever.
 /// </remarks>
 public sealed class LocalObjectStorage : IObjectStorage
 {
@@ -26,7 +28,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     private long _healthChecks;
     private bool _disposed;
 
-    /// <summary>Takes ownership of <paramref name="root"/>. The root must be claimed before the first write.</summary>
+    /// <summary>Takes ownership of <paramref name="root"/>. Call <see cref="StorageRoot.Claim"/> before the first write.</summary>
     /// <param name="crashPoints">Optional crash injection for tests.</param>
     /// <param name="packs">Pack and compaction settings. Defaults to <see cref="PackOptions.Off"/>.</param>
     /// <param name="time">The clock used to throttle compaction. Defaults to the system clock.</param>
@@ -126,7 +128,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>Writes, syncs and deletes a small file. A full disk passes, because reads and deletes still work.</remarks>
+    /// <remarks>Writes, syncs and deletes a small file. The check succeeds on a full disk, because reads and deletes still work.</remarks>
     public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();

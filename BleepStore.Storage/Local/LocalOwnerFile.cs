@@ -2,7 +2,9 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>The owner file of a local storage root.</summary>
+/// <summary>
+/// Reads and writes <c>owner.json</c> in the local blob directory. The file records which metadata database owns the blobs.
+/// </summary>
 internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
 {
     private readonly string _path = Path.Join(root.Path, IOwnerFile.Name);

@@ -39,13 +39,15 @@ public sealed class StorageRoot : IDisposable
     /// <summary>The store this root belongs to, 32 hex digits; null for a new one.</summary>
     public string? StoreId => _identity?.StoreId;
 
-    /// <summary>The highest boot that may have written here; 0 for a new root.</summary>
+    /// <summary>
+    /// The highest boot number that may have been used to write here; 0 for a new root. The boot number increases with each server start.
+    /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
     /// <summary>Whether the root was opened with <see cref="Inspect"/>.</summary>
     public bool IsReadOnly { get; private init; }
 
-    /// <summary>The boot of this process; null until <see cref="Claim"/>.</summary>
+    /// <summary>The boot number of this process; null until <see cref="Claim"/>.</summary>
     public uint? Boot { get; private set; }
 
     internal IFileSystem FileSystem { get; }
@@ -56,7 +58,9 @@ public sealed class StorageRoot : IDisposable
 
     internal string Packs { get; }
 
-    /// <summary>False for a read-only root last written by a release without pack support.</summary>
+    /// <summary>
+    /// False for a read-only root last written by a release that did not support packs (files that hold many small blobs).
+    /// </summary>
     internal bool HasPacks => Directories().Contains(PackDirectory);
 
     /// <summary>Opens and locks the directory, creating it with owner-only permissions if needed.</summary>
@@ -227,7 +231,7 @@ public sealed class StorageRoot : IDisposable
         while (found);
     }
 
-    // The root may be a directory that already had a .tmp folder with another program's files.
+    // Matches only names that BleepStore creates, because the root may already have had a .tmp folder with another program's files.
     private static bool IsTemporaryName(string name)
         => name == IOwnerFile.Name
             || BlobId.TryParse(name, out _)

@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace BleepStore.Storage.Local;
 
-/// <summary>The content of <c>store.json</c>: the owning store and the highest boot number that may have written to the storage.</summary>
+/// <summary>
+/// The content of <c>store.json</c>: the owning store and the highest boot number that may have been used to write to the storage. The boot
+/// number increases with each server start.
+/// </summary>
 internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
 {
     public const int StoreIdLength = 32;

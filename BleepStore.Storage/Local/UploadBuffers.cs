@@ -10,6 +10,9 @@ internal static class UploadBuffers
 {
     private const int MaxArraysPerSize = 16;
 
-    /// <summary>Sized for a blob write buffer or the largest pack entry, including its header and trailer.</summary>
+    /// <summary>
+    /// Large enough for a blob write buffer, and for the largest entry of a pack (a file that holds many small blobs) with its header and
+    /// checksums.
+    /// </summary>
     public static ArrayPool<byte> Pool { get; } = ArrayPool<byte>.Create(2 * BlobWriter.BufferSize, MaxArraysPerSize);
 }

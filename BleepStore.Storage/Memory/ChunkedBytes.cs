@@ -9,7 +9,10 @@ internal sealed class ChunkedBytes
 
     public long Length { get; private set; }
 
-    /// <summary>Returns a nonempty buffer to fill. One byte beyond the declared length detects the end of the source or an overrun.</summary>
+    /// <summary>
+    /// Returns a nonempty buffer to fill. There is space for one byte beyond the declared length, so that the caller can detect a source
+    /// that is too long.
+    /// </summary>
     public Memory<byte> GetMemory(long? declaredLength)
     {
         int filled = (int)(Length % ChunkSize);

@@ -5,8 +5,9 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Sqlite;
 
 /// <summary>
-/// Stores objects as 64 KiB frames in an exclusively locked SQLite database. Names refer to content by number, so copies share data. The <c>dead</c>
-/// table lists unreferenced content: incomplete uploads and deleted objects that are not yet purged.
+/// Stores objects as 64 KiB blocks, called frames, in an exclusively locked SQLite database. Each object name points to a content number
+/// that identifies its frames, so a copy shares the frames of its source. The <c>dead</c> table lists unreferenced content: incomplete
+/// uploads and deleted objects that are not yet purged.
 /// </summary>
 internal sealed class SqliteBlobProvider : IBlobProvider
 {

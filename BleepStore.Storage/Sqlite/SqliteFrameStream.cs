@@ -2,7 +2,7 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Storage.Sqlite;
 
-/// <summary>Reads a range of content frame by frame.</summary>
+/// <summary>Reads a range of a blob from SQLite, one frame (a row of up to 64 KiB) at a time.</summary>
 internal sealed class SqliteFrameStream(SqliteBlobProvider provider, long number, long start, long end) : ReadOnlyStream
 {
     private long _position = start;

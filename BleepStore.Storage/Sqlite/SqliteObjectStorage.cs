@@ -5,7 +5,7 @@ namespace BleepStore.Storage.Sqlite;
 /// <summary>Opens a storage backend that keeps all blobs in one SQLite database.</summary>
 public static class SqliteObjectStorage
 {
-    /// <summary>Opens or creates the database, locks it and reads its store identity.</summary>
+    /// <summary>Opens or creates the database, locks it and reads the identity of the store that owns it.</summary>
     /// <param name="path">The database file. The lock file and WAL are created in the same directory.</param>
     /// <param name="mayRemove">False to preserve incomplete work from a crashed process for inspection.</param>
     /// <exception cref="FileSystem.StoreLockedException">Another process has locked the database.</exception>

@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Processes queued items in batches, one batch at a time. Items added during a batch form the next one and share its sync. Uses no thread while
-/// idle.
+/// Processes queued items in batches, one batch at a time. Items added during a batch form the next batch, so they share one disk sync.
+/// Uses no thread while idle.
 /// </summary>
 /// <param name="threads">The threads that run the batches.</param>
 /// <param name="work">Processes a batch and completes each item. Must not throw or retain the list.</param>

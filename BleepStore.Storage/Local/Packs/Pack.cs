@@ -2,7 +2,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>A pack of small blobs. Opens the file on demand, locates blobs in it and serializes changes.</summary>
+/// <summary>
+/// A pack: one file that holds many small blobs, each in its own entry. Opens the file on demand, locates blobs in it and serializes
+/// changes.
+/// </summary>
 internal sealed class Pack
 {
     private readonly PackDirectory _directory;
@@ -36,15 +39,15 @@ internal sealed class Pack
     public string TablePath => _directory.TablePathOf(Number);
 
     /// <summary>
-    /// Serializes deletes, sealing and the switch to a compacted file, including their syncs. Readers do not take it. Acquire it before any other
-    /// lock.
+    /// Serializes deletes, <see cref="Seal"/> and the switch to a compacted file, including their syncs. Readers do not take it. Acquire it
+    /// before any other lock.
     /// </summary>
     public Lock ChangeLock { get; } = new();
 
-    /// <summary>True while entries are appended.</summary>
+    /// <summary>True while new blobs are still appended to this pack.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>The pack's space usage, or null until its table is first read.</summary>
+    /// <summary>The pack's space usage, or null until its table (the index of its entries) is first read.</summary>
     public PackUsage? Usage { get; set; }
 
     /// <summary>Excludes the pack from compaction until restart, after corruption or an unexpected error.</summary>
@@ -253,7 +256,10 @@ internal sealed class Pack
         _directory.Remove(this);
     }
 
-    /// <summary>Maps an entry's original offset to its current offset. Returns null if compaction dropped the entry.</summary>
+    /// <summary>
+    /// Maps an entry's original offset (where it was first written, before any compaction) to its current offset. Returns null if
+    /// compaction dropped the entry.
+    /// </summary>
     public long? Locate(PackFile file, long originalOffset) =>
         !file.Header!.Value.IsCompacted ? originalOffset : TableOf(file).Find(originalOffset) is var (_, entry) ? entry.Offset : null;
 

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>A pending append of a buffered, verified blob. The task completes when the blob is durable.</summary>
+/// <summary>
+/// A buffered, verified blob that is waiting to be appended to a pack (a file that holds many small blobs). The task completes when the
+/// blob is durable.
+/// </summary>
 internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposable
 {
     private const int Waiting = 0;
@@ -37,7 +40,8 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
         {
             int filled = 0;
             int read;
-            // Request one extra byte, using the trailer's space, to detect the end of the source or an overrun.
+            // Request one extra byte to detect a source that is longer than declared. That byte fits in the space reserved for the
+            // checksums.
             while ((read = await content.ReadAsync(buffer.AsMemory(PackLayout.HeaderSize + filled, length + 1 - filled), cancellationToken)) > 0)
             {
                 filled += read;

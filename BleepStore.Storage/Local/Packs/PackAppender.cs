@@ -2,7 +2,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Appends to packs with group commit: a single thread writes all pending entries, syncs once and then acknowledges them.</summary>
+/// <summary>
+/// Appends to packs (files that hold many small blobs) with group commit: a single thread writes all pending entries, syncs once and then
+/// acknowledges them.
+/// </summary>
 internal sealed class PackAppender : IAsyncDisposable
 {
     private readonly PackDirectory _directory;
@@ -70,7 +73,10 @@ internal sealed class PackAppender : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates a pack if none is active. The boot number and a counter make the pack number unique.</summary>
+    /// <summary>
+    /// Creates a pack if none is active. The pack number is unique because it combines a counter with the boot number, which increases with
+    /// each server start.
+    /// </summary>
     private void OpenPack()
     {
         if (_pack is not null)

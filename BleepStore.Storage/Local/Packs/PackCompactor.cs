@@ -1,7 +1,8 @@
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// A rate-limited background task that measures packs from earlier boots, deletes empty packs and compacts those that are more than half wasted.
+/// A rate-limited background task that maintains packs (files that hold many small blobs). It measures the space usage of packs from
+/// earlier server runs and deletes empty packs. It also compacts packs in which deleted blobs take up more than half of the space.
 /// </summary>
 internal sealed class PackCompactor : IAsyncDisposable
 {
@@ -109,7 +110,7 @@ internal sealed class PackCompactor : IAsyncDisposable
     private async Task CompactAsync(Pack pack, CancellationToken cancellationToken)
     {
         using var source = pack.Lease();
-        // Both files exist until the rename, and the copy needs up to LiveBytes of space.
+        // The pack and its compacted copy both exist until the rename, and the copy needs up to LiveBytes of space.
         if (source?.Header is null || _directory.FreeBytes - pack.Usage!.LiveBytes < _options.UpkeepFreeBytes)
         {
             return;

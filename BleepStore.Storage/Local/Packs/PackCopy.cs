@@ -4,8 +4,9 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Compacts a pack by copying its live entries to a new file and renaming that over the original. Deletes continue on the original during the copy
-/// and are applied to the new file just before the rename. All calls block. Not thread-safe.
+/// Compacts a pack (a file that holds many small blobs) by copying its live entries to a new file and renaming that over the original.
+/// Deletes continue on the original during the copy and are applied to the new file just before the rename. All calls block. Not
+/// thread-safe.
 /// </summary>
 internal sealed class PackCopy : IDisposable
 {

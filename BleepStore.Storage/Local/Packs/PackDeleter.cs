@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Deletes a batch of blobs from one pack: marks each entry as deleted, punches holes for its pages, and syncs once. Works on a full disk because it
-/// only overwrites existing data.
+/// Deletes a batch of blobs from one pack (a file that holds many small blobs). Marks each entry as deleted, punches holes for its pages,
+/// and syncs once. Works on a full disk because it only overwrites existing data.
 /// </summary>
 internal sealed class PackDeleter(Pack pack, PackDirectory directory)
 {
@@ -94,7 +94,8 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
             return false;
         }
 
-        // Rewrite an existing mark too: if an earlier process failed to sync it, it may exist only in the page cache.
+        // Write the deletion mark even if the entry already has one. If an earlier process failed to sync that mark, it may exist only in
+        // the page cache.
         writable.Write(PackEntryHeader.DeadState, at + PackEntryHeader.StateOffset);
 
         bool isFreed = directory.Free(writable, at, entry.Length);
@@ -107,8 +108,8 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
     }
 
     /// <summary>
-    /// Replaces a deleted blob's corrupt header with a valid tombstone, so that it no longer blocks compaction. The length comes from the metadata
-    /// and is checked against the table. The pages are not freed.
+    /// Replaces a deleted blob's corrupt header with a valid tombstone, so that the corruption no longer blocks compaction. The length
+    /// comes from the metadata and is checked against the pack's index. The pages are not freed.
     /// </summary>
     private static bool RepairHeader(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
     {

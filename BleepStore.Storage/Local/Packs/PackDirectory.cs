@@ -4,7 +4,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Tracks a storage root's packs, <c>{root}/packs/{number as 16 hex digits}.pack</c>, and limits how many are open.</summary>
+/// <summary>
+/// Tracks the packs (files that hold many small blobs) and limits how many are open. Each is stored as
+/// <c>{root}/packs/{number as 16 hex digits}.pack</c>.
+/// </summary>
 internal sealed class PackDirectory : IDisposable
 {
     private const string PackExtension = ".pack";
@@ -42,7 +45,7 @@ internal sealed class PackDirectory : IDisposable
 
     public ICrashPoints CrashPoints { get; }
 
-    /// <summary>Whether all writes are disabled, including writes of rebuilt tables.</summary>
+    /// <summary>Whether all writes are disabled, including writes of rebuilt pack indexes.</summary>
     public bool IsReadOnly => _root.IsReadOnly;
 
     /// <summary>The directory for temporary files, which is cleared at startup.</summary>

@@ -1,6 +1,9 @@
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>The in-memory record of a pack entry. Offsets are stored in sectors to keep it at 32 bytes, since a pack has thousands.</summary>
+/// <summary>
+/// The in-memory record of one blob in a pack (a file that holds many small blobs). A pack has thousands of entries, so offsets are counted
+/// in 512-byte sectors to keep this record at 32 bytes.
+/// </summary>
 internal readonly record struct PackEntry(BlobId Id, uint OriginalSector, uint Sector, uint Length, bool IsDead)
 {
     public PackEntry(BlobId id, long originalOffset, long offset, long length, bool isDead)

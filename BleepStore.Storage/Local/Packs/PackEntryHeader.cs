@@ -3,7 +3,7 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>The state of a pack entry.</summary>
+/// <summary>The state of an entry in a pack (a file that holds many small blobs).</summary>
 internal enum PackEntryState
 {
     /// <summary>The blob exists.</summary>

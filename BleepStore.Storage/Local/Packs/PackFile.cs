@@ -2,10 +2,13 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>A reference-counted open pack file. Readers can keep using it after compaction replaces it or the cache evicts it.</summary>
+/// <summary>
+/// A reference-counted handle to a pack (a file that holds many small blobs). Readers can keep using the handle after compaction replaces
+/// the file or the pack is evicted from the cache of open packs.
+/// </summary>
 /// <param name="file">The open file, which this instance owns.</param>
-/// <param name="header">The pack header, or null if both copies are unreadable.</param>
-/// <param name="table">The entry table, if already loaded.</param>
+/// <param name="header">The pack header, which is stored twice. Null if neither copy is readable.</param>
+/// <param name="table">The index of the pack's entries, if already loaded.</param>
 internal sealed class PackFile(IStorageFile file, PackHeader? header, PackTable? table = null) : IDisposable
 {
     // The initial lease belongs to the Pack that opened the file.

@@ -6,10 +6,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>The header at the start of a pack file.</summary>
+/// <summary>The header at the start of a pack (a file that holds many small blobs). The header is stored twice.</summary>
 /// <param name="Id">A secret random id, unique to this file, that seeds the entry checksums.</param>
 /// <param name="Number">The pack number, which matches the file name.</param>
-/// <param name="IsCompacted">Whether entries may have moved from their original offsets.</param>
+/// <param name="IsCompacted">Whether compaction wrote this file, in which case entries may have moved from their original offsets.</param>
 /// <param name="Length">The file length of a compacted pack; otherwise 0.</param>
 internal readonly record struct PackHeader(UInt128 Id, ulong Number, bool IsCompacted, long Length)
 {
@@ -57,7 +57,7 @@ internal readonly record struct PackHeader(UInt128 Id, ulong Number, bool IsComp
         return null;
     }
 
-    /// <summary>Writes both copies.</summary>
+    /// <summary>Writes both copies of the header.</summary>
     public void Write(IStorageFile file)
     {
         Span<byte> bytes = stackalloc byte[(int)PackLayout.FirstEntry];

@@ -1,6 +1,6 @@
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Defines version 1 of the pack file format.</summary>
+/// <summary>Defines version 1 of the pack file format. A pack holds many small blobs, each in its own entry.</summary>
 /// <remarks>
 /// All numbers are little-endian, every checksum is CRC-32C. Headers and entries begin at multiples of 512 bytes, so that a write never
 /// touches a sector that contains acknowledged data.

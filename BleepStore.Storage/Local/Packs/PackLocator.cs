@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Locates a blob by pack number and original offset. The locator remains valid after compaction.</summary>
+/// <summary>
+/// Locates a blob in a pack (a file that holds many small blobs) by pack number and the offset at which the blob was first written. The
+/// locator remains valid when compaction moves the blob.
+/// </summary>
 internal readonly record struct PackLocator(ulong Pack, long OriginalOffset)
 {
     /// <summary>Parses <c>{pack}.{offset}</c>, with both numbers in hexadecimal.</summary>

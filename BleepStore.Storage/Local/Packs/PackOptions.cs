@@ -1,6 +1,6 @@
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Settings for packing small blobs and compacting packs.</summary>
+/// <summary>Settings for storing small blobs together in shared files called packs, and for compacting those files.</summary>
 public sealed record PackOptions
 {
     /// <summary>The default threshold. At this size, a separate file costs about as much as a pack entry.</summary>
@@ -15,7 +15,7 @@ public sealed record PackOptions
     /// <summary>The largest declared length, in bytes, that is stored in a pack. 0 disables packing.</summary>
     public int Threshold { get; init; } = DefaultThreshold;
 
-    /// <summary>The size at which a pack is sealed.</summary>
+    /// <summary>The size at which a pack stops accepting new blobs.</summary>
     public long PackSizeBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>The total buffer limit for all writers. When it is reached, blobs are written as separate files.</summary>
@@ -30,6 +30,6 @@ public sealed record PackOptions
     /// <summary>The compaction rate limit.</summary>
     public long UpkeepBytesPerSecond { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>The free space that must remain after copying a pack for compaction to run.</summary>
+    /// <summary>A pack is compacted only if this much free space would remain after its compacted copy is written.</summary>
     public long UpkeepFreeBytes { get; init; } = 64 * 1024 * 1024;
 }

@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Rebuilds a pack's table by walking its entries. After a corrupt header or unreadable sector, it scans sector by sector to find the remaining
-/// entries.
+/// Rebuilds the index of a pack (a file that holds many small blobs) by walking its entries. After a corrupt header or unreadable sector,
+/// it scans sector by sector to find the remaining entries.
 /// </summary>
 internal sealed class PackScanner(IStorageFile file, PackHeader header)
 {

@@ -1,8 +1,9 @@
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// The thread-safe in-memory index of a pack. Entries are sorted by original offset, which is also their order in the file. The index is built during
-/// appends, loaded from the table file, or rebuilt by scanning the pack.
+/// The thread-safe in-memory index of a pack (a file that holds many small blobs). Entries are sorted by original offset (their offset
+/// before any compaction), which matches their order in the file. The index is built during appends, loaded from the table file, or rebuilt
+/// by scanning the pack.
 /// </summary>
 /// <param name="isCorrupt">Whether the pack contains unrecognized data or entries with a corrupt state.</param>
 internal sealed class PackTable(bool isCorrupt = false)

@@ -5,8 +5,9 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Persists a sealed pack's table, so that listing, accounting and locating moved entries need only one small read. The file is not synced on
-/// creation because it can be rebuilt from the pack.
+/// Saves the table (index) of a pack (a file that holds many small blobs) once the pack stops accepting blobs. One small read is then
+/// enough to list the blobs, measure space usage or find an entry that compaction moved. The table file is not synced on creation because
+/// it can be rebuilt from the pack.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -104,7 +105,7 @@ internal static class PackTableFile
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // If the stale file cannot be deleted, it lists deleted blobs. The pack remains authoritative.
+            // If the stale file cannot be deleted, it keeps listing the deleted blobs as live. The pack remains authoritative.
             fileSystem.TryDelete(path);
         }
     }

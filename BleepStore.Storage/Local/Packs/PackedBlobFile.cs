@@ -2,7 +2,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Exposes a packed blob as a read-only standalone blob file.</summary>
+/// <summary>Exposes one blob in a pack (a file that holds many small blobs) as if it were a separate read-only file.</summary>
 internal sealed class PackedBlobFile : IStorageFile
 {
     private readonly PackFile _pack;
