@@ -109,8 +109,8 @@ public sealed class SealedStreamTests
         var (stored, salt) = await SealAsync(plain, 100_000, 100_000);
         var (_, otherSalt) = await SealAsync(plain, 100_000, 100_000);
         otherSalt.ShouldNotBe(salt, "no two segments have a key in common");
-        Should.Throw<BlobCorruptException>(() => Key.OpenSegment(new BlobId(0, 1, 8), salt)).Message.ShouldContain("another key");
-        Should.Throw<BlobCorruptException>(() => new DataKey(TestEncryption.Key(2), null).OpenSegment(Id, salt)).Message.ShouldContain("another key");
+        Should.Throw<BlobCorruptException>(() => Key.OpenSegment(new BlobId(0, 1, 8), salt)).Message.ShouldContain("segment key does not match");
+        Should.Throw<BlobCorruptException>(() => new DataKey(TestEncryption.Key(2), null).OpenSegment(Id, salt)).Message.ShouldContain("segment key does not match");
         Should.Throw<BlobCorruptException>(() => Key.OpenSegment(Id, default)).Message.ShouldContain("says that it is plain");
         Should.Throw<BlobCorruptException>(() => Key.OpenSegment(Id, salt.AsSpan(1)));
         for (var at = 0; at < salt.Length; at++)
