@@ -1,10 +1,14 @@
 using System.Text;
 using BleepStore.Api.Maintenance.Backups;
 using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Backups;
 
@@ -196,6 +200,30 @@ public sealed class BackupSafetyTests : BackupTest
     }
 
     [Fact]
+    public async Task Retention_reports_an_older_snapshot_that_is_corrupt()
+    {
+        await BackUpTwoVersionsAsync();
+        await CorruptAsync(FilesIn("packs")[0], "delete");
+        var run = await BackUpAsync(new BackupSettings(Keep: 3), findings: 1);
+        run.Findings().Single(finding => finding.IsCorruption).Detail.ShouldContain((await Repository.ListSnapshotsAsync(Token))[0]);
+    }
+
+    [Fact]
+    public async Task A_backup_waits_for_acknowledged_writes()
+    {
+        using var writes = ActivatorUtilities.CreateInstance<WriteQueue>(Server.Services, new WriteQueueSettings(WriteMode.Async));
+        var (bucket, now) = ((await Store.FindBucketAsync(Bucket, Token))!, TimeProvider.System.GetUtcNow());
+        var write = new PutObject { Time = now, Bucket = Bucket, BucketId = bucket.BucketId, Object = new() { Key = "a", ETag = new string('0', 32), Acl = bucket.Acl } };
+        await writes.CommitAsync(write, WrittenContent.Empty, canDefer: true, Token);
+
+        var runner = new BackupRunner(Store, Blobs, new ReaderRegistry(), rootKey: null, TimeProvider.System) { Writes = writes };
+        var backup = runner.RunAsync(Target, new BackupSettings(), new CheckRun("backup", now), Token);
+        await writes.StartAsync(Token);
+        (await backup).Objects.ShouldBe(1);
+        await writes.StopAsync(Token);
+    }
+
+    [Fact]
     public async Task A_running_backup_excludes_other_backups_and_prunes()
     {
         await BackUpAsync();
@@ -296,7 +324,7 @@ public sealed class BackupSafetyTests : BackupTest
 
     private sealed record ReplaceRecord(long BucketId, BleepStore.Metadata.Records.ObjectRecord Record) : MetadataCommand<bool>
     {
-        public override bool Apply(BleepStore.Metadata.IMetadataTransaction transaction)
+        public override bool Apply(IMetadataTransaction transaction)
         {
             transaction.PutObject(BucketId, Record);
             return true;

@@ -71,6 +71,27 @@ public sealed class BackupScheduleTests
     }
 
     [Fact]
+    public async Task A_wiped_target_fails_the_schedule_until_a_manual_backup()
+    {
+        using var fixture = new BackupFixture();
+        await using (var first = await fixture.Source.StartAsync())
+        {
+            await fixture.BackUpAsync(first);
+        }
+
+        Directory.Delete(fixture.Target, recursive: true);
+        await using var server = await fixture.Source.StartAsync(options => options.Set("backup.target", fixture.Target + "/").Set("backup.interval", "1d"));
+        var (status, slot) = (server.Services.GetRequiredService<BackupStatus>(), server.Services.GetRequiredService<BackupJobs>().Slot);
+        await TestTimeout.UntilAsync(() => status.HasFailed);
+        await slot.Completion;
+        slot.Run!.Failure.ShouldNotBeNull().ShouldContain("bleepstore backup");
+        status.LastSuccess.ShouldNotBeNull();
+        Directory.Exists(fixture.Target).ShouldBeFalse();
+        await fixture.BackUpAsync(server);
+        status.FindProblem().ShouldBeNull();
+    }
+
+    [Fact]
     public void Only_the_leader_reports_an_overdue_backup()
     {
         var time = new FakeTimeProvider();

@@ -91,15 +91,50 @@ public sealed class BucketRestoreTests : BackupTest
     }
 
     [Fact]
-    public async Task A_newer_null_version_behind_a_delete_marker_is_kept()
+    public async Task A_clones_snapshot_is_restored_only_by_its_full_name()
+    {
+        await PutAsync("a");
+        await BackUpAsync(location: Server.Services.GetRequiredService<BackupRunner>().Location);
+        await PutAsync("a", seed: 2);
+        await BackUpAsync(location: "staging");
+        var clone = await Repository.ReadManifestsAsync(Token).FirstAsync(Token);
+        foreach (var (selector, seed) in new (string?, int)[] { (null, 1), (clone.Name, 2), ("2999-01-01", 1) })
+        {
+            await RestoreAsync(Whole with { Snapshot = selector, Overwrite = true });
+            await ShouldHaveAsync("a", seed: seed);
+            (await Timelines.FindWarningAsync(Repository, selector, clone, Token) is null).ShouldBe(selector == clone.Name);
+        }
+
+        await using var other = await TestServer.StartAsync();
+        (await Should.ThrowAsync<BackupTargetException>(() => RestoreAsync(Whole, other))).Message.ShouldContain("full name");
+    }
+
+    [Fact]
+    public async Task A_repair_removes_encryption_only_with_overwrite()
     {
         await PutAsync("a");
         await BackUpAsync();
-        await PutAsync("a", seed: 2);
+        await PutAsync("a", configure: put => put.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AES256);
+        await LoseBlobAsync("a");
+        var report = new BucketRestoreReport(Target.Name, isDryRun: false);
+        await Server.Services.GetRequiredService<BucketRestore>().RunAsync(Target, Whole, report, new CheckRun("restore", TimeProvider.System.GetUtcNow()), Token);
+        report.ToResult().ConflictKeys.ShouldHaveSingleItem().ShouldBe("a");
+        (await GetRecordAsync("a")).Encryption.ShouldNotBeNull();
+        (await RestoreAsync(Whole with { Overwrite = true })).ShouldBe((1, 0, 0));
+    }
+
+    [Theory]
+    [InlineData(1, 1, 0)]
+    [InlineData(2, 0, 1)]
+    public async Task A_null_version_behind_a_delete_marker_conflicts_only_if_it_differs(int seed, long restored, long conflicts)
+    {
+        await PutAsync("a");
+        await BackUpAsync();
+        await PutAsync("a", seed: seed);
         await SetVersioningAsync(VersionStatus.Enabled);
         await Server.Client.DeleteObjectAsync(Bucket, "a", Token);
         await SetVersioningAsync(VersionStatus.Suspended);
-        (await RestoreAsync(Whole)).ShouldBe((0, 0, 1));
+        (await RestoreAsync(Whole)).ShouldBe((restored, 0, conflicts));
     }
 
     [Fact]

@@ -53,6 +53,9 @@ internal sealed class RootKey
         return new RootKey(key);
     }
 
+    /// <summary>Returns the ID of the key that wrapped the data, or null if the data is truncated.</summary>
+    public static string? IdOf(ReadOnlySpan<byte> wrapped) => wrapped.Length >= HeaderSize ? Convert.ToHexStringLower(wrapped[1..HeaderSize]) : null;
+
     /// <summary>Returns the secret key material in the format of the key file and environment variable.</summary>
     public string ToHex() => Convert.ToHexStringLower(_keys[0].Key);
 

@@ -6,7 +6,7 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <summary>The outcome of a prune or dry run. See <see cref="RetentionPlan"/> for the snapshot lists.</summary>
 /// <param name="FreedBytes">An estimate of the space that is freed.</param>
 internal sealed record PruneResult(
-    IReadOnlyList<string> Removed, IReadOnlyList<string> Incomplete, IReadOnlyList<string> Corrupt, int TimelineCount, long FreedBytes);
+    IReadOnlyList<string> Removed, IReadOnlyList<string> Incomplete, IReadOnlyList<string> Corrupt, IReadOnlyList<string> KeptForRootKey, int TimelineCount, long FreedBytes);
 
 /// <summary>
 /// Carries out a <see cref="RetentionPlan"/>: deletes expired snapshots, deletes unused files, and compacts mostly unused packs. It can be
@@ -25,7 +25,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         // Do not create a lock file under a mistyped path.
         if ((await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty)
         {
-            return new PruneResult([], [], [], TimelineCount: 0, FreedBytes: 0);
+            return new PruneResult([], [], [], [], TimelineCount: 0, FreedBytes: 0);
         }
 
         await using var targetLock = new BackupLock(repository, time);
@@ -57,7 +57,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
             await PrunePacksAsync(plan, latest, cancellationToken);
         }
 
-        return new PruneResult(plan.Removed, plan.Incomplete, plan.Corrupt, plan.TimelineCount, _freedBytes);
+        return new PruneResult(plan.Removed, plan.Incomplete, plan.Corrupt, plan.KeptForRootKey, plan.TimelineCount, _freedBytes);
     }
 
     private async Task PrunePacksAsync(RetentionPlan plan, string latest, CancellationToken cancellationToken)

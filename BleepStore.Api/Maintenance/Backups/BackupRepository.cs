@@ -64,10 +64,16 @@ internal sealed class BackupRepository(IBackupTarget target)
             throw new BackupTargetException($"No snapshots found in {target.Name}.");
         }
 
+        return FindSnapshot(names, selector)
+            ?? throw new BackupTargetException($"There is no snapshot {selector} in {target.Name}. Snapshots range from {names[0]} to {names[^1]}.");
+    }
+
+    /// <summary>Applies a selector to names that are ordered oldest first. See <see cref="SelectSnapshotAsync"/>.</summary>
+    public static string? FindSnapshot(ImmutableArray<string> names, string? selector)
+    {
         var isTime = DateTimeOffset.TryParse(selector, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
         return names.LastOrDefault(name => name.StartsWith(selector ?? "", StringComparison.OrdinalIgnoreCase))
-            ?? names.LastOrDefault(name => isTime && BackupLayout.TimeOf(name) <= time)
-            ?? throw new BackupTargetException($"There is no snapshot {selector} in {target.Name}. Snapshots range from {names[0]} to {names[^1]}.");
+            ?? names.LastOrDefault(name => isTime && BackupLayout.TimeOf(name) <= time);
     }
 
     /// <summary>Reads the intact manifests, newest first.</summary>

@@ -3,6 +3,7 @@ using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Rules.Content;
 using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
@@ -29,6 +30,12 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     /// <summary>Detects stale or cloned metadata, which has probably inherited the original store's backup settings.</summary>
     public StorageOwnership? Ownership { get; init; }
 
+    /// <summary>The server's write queue. Null if the store is open read-only, in which case no <see cref="BackupReceipt"/> is saved either.</summary>
+    public WriteQueue? Writes { get; init; }
+
+    public Task<BackupReceipt?> FindReceiptAsync(IBackupTarget target, CancellationToken cancellationToken)
+        => BackupReceipt.FindAsync(metadata, BackupReceipt.PropertyOf(target), cancellationToken);
+
     /// <summary>Finds this store's latest snapshot in a target.</summary>
     public async Task<SnapshotManifest?> FindLatestAsync(IBackupTarget target, CancellationToken cancellationToken)
         => await Timelines.FindParentAsync(new BackupRepository(target), metadata, await GetLocationAsync(cancellationToken), cancellationToken);
@@ -44,6 +51,12 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
 
         progress.Begin("checking the target");
         var repository = new BackupRepository(target);
+        if (settings.IsScheduled && await FindReceiptAsync(target, cancellationToken) is { } last && (await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty)
+        {
+            throw new BackupTargetException(
+                $"{target.Name} has no snapshots, but this store wrote {last.Snapshot} there. Check that the target is mounted. To start over, run 'bleepstore backup {target.Name}'.");
+        }
+
         await RejectOwnBucketAsync(target, cancellationToken);
         await using var targetLock = new BackupLock(repository, time);
         await targetLock.AcquireAsync(cancellationToken);
@@ -65,13 +78,22 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         // The name must also sort after interrupted runs, or this run could overwrite packs that it reuses.
         var run = BackupLayout.NewRun(time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
         var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
-        var source = new SnapshotSource(timeline, Environment.MachineName, await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
-        var manifest = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken) with { Source = source };
+        var (location, sequence) = (await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
+        var manifest = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken);
+        var bootBase = await Timelines.ReadBootBaseAsync(metadata, manifest.HighestBoot, cancellationToken);
+        var receipt = Writes is null ? null : BackupReceipt.PropertyOf(target);
+        manifest = manifest with { Source = new SnapshotSource(timeline, Environment.MachineName, location, sequence, bootBase, receipt) };
 
         progress.Begin("finishing");
         await targetLock.EnsureHeldAsync(cancellationToken);
         await RequireFilesAsync(catalog, manifest, cancellationToken);
         await repository.WriteManifestAsync(manifest, cancellationToken);
+        if (receipt is not null)
+        {
+            // Not cancelable, because a missing receipt makes the next backup start a new timeline.
+            await BackupReceipt.SaveAsync(metadata, receipt, manifest, time.GetUtcNow(), CancellationToken.None);
+        }
+
         await parent.ReportAsync(progress, cancellationToken);
         if (settings.Keep is { } keep)
         {
@@ -89,7 +111,12 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     private static async Task PruneAsync(PackCatalog catalog, BackupLock targetLock, RetentionPolicy policy, CheckRun progress, CancellationToken cancellationToken)
     {
         var unverified = catalog.Packs.Where(pack => pack.IsIntact is null).ToList();
-        await new BackupPruning(catalog, targetLock).RunAsync(policy, cancellationToken);
+        var result = await new BackupPruning(catalog, targetLock).RunAsync(policy, cancellationToken);
+        foreach (var name in result.Corrupt)
+        {
+            progress.Report(new Finding(FindingKind.RecordInconsistent, ObjectLocation.Unknown, $"snapshot {name} can no longer be fully restored; run bleepstore backup verify"));
+        }
+
         foreach (var pack in unverified.Where(pack => pack.IsIntact == false))
         {
             progress.Report(new Finding(FindingKind.BlobDamaged, ObjectLocation.Unknown, $"{pack.File.Name} failed its checksum; run bleepstore backup verify --repair"));
@@ -116,6 +143,11 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         PackCatalog catalog, ParentSnapshot parent, string run, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
     {
         progress.Begin("metadata");
+        if (Writes is not null)
+        {
+            await Writes.WaitForPendingAsync(cancellationToken);
+        }
+
         var damagedBefore = progress.Tally().Damaged;
         using var reader = readers.Enter(metadata.PublishedSequence);
         reader.KeepOnly(new HeldContent { Others = static _ => true });

@@ -51,6 +51,7 @@ internal sealed partial class BackupSchedule(
     private async Task<TimeSpan> RunIfDueAsync(CancellationToken cancellationToken)
     {
         await using var target = openTarget();
+        status.RecordReceipt(await work.FindReceiptAsync(target, cancellationToken));
         if (await work.FindLatestAsync(target, cancellationToken) is { } latest)
         {
             status.RecordExisting(latest);

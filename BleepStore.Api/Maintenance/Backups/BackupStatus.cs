@@ -42,6 +42,9 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         IsTargetDown = false,
     });
 
+    /// <summary>Recovers the backup age after a restart, even if the target is unavailable.</summary>
+    public void RecordReceipt(BackupReceipt? receipt) => Update(state => state with { LastSuccess = state.LastSuccess ?? receipt?.LastSuccess });
+
     /// <summary>Records that the schedule could not read the target.</summary>
     public void RecordTargetDown() => Update(state => state with { IsTargetDown = true, Failures = state.Failures + 1 });
 

@@ -15,6 +15,7 @@ internal sealed record RetentionPolicy(int Keep, string? Timeline = null, bool M
 internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
 {
     private readonly Dictionary<(MetadataChunk, int Format), bool> _completeChunks = [];
+    private readonly Dictionary<string, (string? Id, bool IsIncluded)> _rootKeys = [];
     private byte[]? _buffer;
 
     public List<string> Removed { get; } = [];
@@ -24,6 +25,9 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
 
     /// <summary>The incomplete snapshots that were complete when they were written.</summary>
     public List<string> Corrupt { get; } = [];
+
+    /// <summary>Expired snapshots that are kept because they have the last copy of a root key that newer snapshots need.</summary>
+    public List<string> KeptForRootKey { get; } = [];
 
     public HashSet<string> NeededChunks { get; } = [];
 
@@ -41,11 +45,12 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
         foreach (var timeline in await GroupAsync(names, policy, cancellationToken))
         {
             TimelineCount++;
-            var oldest = timeline.First();
+            var keyHolders = FindKeyHolders(timeline, policy.Keep);
+            var oldest = timeline.FirstOrDefault(name => !keyHolders.Contains(name), timeline.First());
             var wanted = policy.Timeline is null || policy.Timeline == timeline.Key ? policy.Keep : int.MaxValue;
             foreach (var name in timeline.Reverse())
             {
-                if (wanted == 0)
+                if (wanted == 0 && !keyHolders.Contains(name))
                 {
                     Removed.Add(name);
                     continue;
@@ -54,9 +59,14 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
                 var manifest = await catalog.Repository.FindManifestAsync(name, cancellationToken);
                 KnowsAllReferences &= manifest is not null;
                 if (manifest is not null && await KeepAsync(manifest, cancellationToken)
-                    && (wanted > 1 || name == oldest || await VerifyNewDataAsync(manifest, oldest, cancellationToken)))
+                    && (wanted != 1 || name == oldest || await VerifyNewDataAsync(manifest, oldest, cancellationToken)))
                 {
-                    wanted--;
+                    if (wanted == 0)
+                    {
+                        KeptForRootKey.Add(name);
+                    }
+
+                    wanted = Math.Max(0, wanted - 1);
                     continue;
                 }
 
@@ -78,6 +88,7 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
         {
             timelines[manifest.Name] = policy.MergeTimelines ? Timelines.First : manifest.Timeline;
             stores.Add(manifest.StoreId);
+            _rootKeys[manifest.Name] = (manifest.RootKeyId, manifest.RootKey is not null);
         }
 
         if (stores.Count > 1)
@@ -88,6 +99,14 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
         // A corrupt manifest has no known timeline, so it expires with the latest one.
         var latest = names.Select(name => timelines.GetValueOrDefault(name)).LastOrDefault(timeline => timeline is not null) ?? Timelines.First;
         return names.ToLookup(name => timelines.GetValueOrDefault(name, latest));
+    }
+
+    /// <summary>For each root key that the latest snapshots need, finds the newest snapshot that includes it. An unknown key ID matches any key.</summary>
+    private HashSet<string> FindKeyHolders(IEnumerable<string> timeline, int keep)
+    {
+        var names = timeline.Where(_rootKeys.ContainsKey).ToList();
+        var needed = names.TakeLast(keep).Select(name => _rootKeys[name].Id).Distinct();
+        return [.. needed.Select(id => names.FindLast(name => _rootKeys[name].IsIncluded && (id is null || _rootKeys[name].Id == id))).OfType<string>()];
     }
 
     /// <summary>Records what a snapshot references. Returns true if all of it is present.</summary>

@@ -63,7 +63,9 @@ internal sealed record SnapshotManifest
 /// <summary>Distinguishes copies of a store that have the same store ID. See <see cref="Timelines"/>.</summary>
 /// <param name="Location">Where the metadata and object data were stored.</param>
 /// <param name="Sequence">The metadata commit sequence when the backup started.</param>
-internal sealed record SnapshotSource(string Timeline, string Host, string Location, long Sequence);
+/// <param name="BootBase">The random sequence base of <see cref="SnapshotManifest.HighestBoot"/>, or 0 if it has none.</param>
+/// <param name="Receipt">The store property that holds the <see cref="BackupReceipt"/>, or null if the store was opened read-only.</param>
+internal sealed record SnapshotSource(string Timeline, string Host, string Location, long Sequence, ulong BootBase, string? Receipt = null);
 
 /// <summary>A compressed file of metadata rows. Snapshots share it for as long as the rows are unchanged.</summary>
 /// <param name="Hash">The SHA-256 of the uncompressed rows, in hex.</param>
@@ -83,4 +85,5 @@ internal sealed record BackupIdentity(int Format, string StoreId);
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(SnapshotManifest))]
 [JsonSerializable(typeof(BackupIdentity))]
+[JsonSerializable(typeof(BackupReceipt))]
 internal sealed partial class BackupJson : JsonSerializerContext;

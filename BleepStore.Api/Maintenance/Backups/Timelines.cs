@@ -1,3 +1,4 @@
+using BleepStore.Api.Maintenance.Background;
 using BleepStore.Metadata;
 
 namespace BleepStore.Api.Maintenance.Backups;
@@ -21,7 +22,7 @@ internal static class Timelines
         await foreach (var head in repository.ReadManifestsAsync(cancellationToken))
         {
             if (head.StoreId != metadata.StoreId || !seen.Add(head.Timeline) || head.HighestBoot > boot
-                || (head.Source is { } source && (source.Location != location || source.Sequence > metadata.PublishedSequence)))
+                || (head.Source is { } source && (source.Location != location || await IsRolledBackAsync(metadata, head, source, cancellationToken))))
             {
                 continue;
             }
@@ -38,13 +39,23 @@ internal static class Timelines
         return parent;
     }
 
-    /// <summary>Returns a warning if the latest snapshot may come from a different copy of the store than the operator expects.</summary>
-    public static async Task<string?> FindWarningAsync(BackupRepository repository, SnapshotManifest latest, CancellationToken cancellationToken)
-        => await repository.ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(other => other.Timeline != latest.Timeline, cancellationToken) is { } found
-            ? $"Warning: several copies of the store have written to this target. The latest snapshot is in timeline {latest.Timeline}. "
-                + $"To restore timeline {found.Timeline} instead, pass --snapshot {found.Name}."
+    /// <summary>Returns a warning if a selector other than a full name may have matched a snapshot of the wrong copy of the store.</summary>
+    public static async Task<string?> FindWarningAsync(BackupRepository repository, string? selector, SnapshotManifest selected, CancellationToken cancellationToken)
+        => !selected.Name.Equals(selector, StringComparison.OrdinalIgnoreCase)
+            && await repository.ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(other => other.Timeline != selected.Timeline, cancellationToken) is { } found
+            ? $"Warning: several copies of the store have written to this target. The selected snapshot is in timeline {selected.Timeline}. "
+                + $"To restore the latest snapshot of timeline {found.Timeline} instead, pass --snapshot {found.Name}."
             : null;
 
     public static async Task<uint> HighestBootAsync(IMetadataStore metadata, CancellationToken cancellationToken)
         => (await metadata.ListBootsAsync(node: 0, cancellationToken)).Select(boot => boot.Boot).DefaultIfEmpty().Max();
+
+    public static async Task<ulong> ReadBootBaseAsync(IMetadataStore metadata, uint boot, CancellationToken cancellationToken)
+        => (await NodeBoot.ReadAsync(metadata, node: 0, boot, cancellationToken)).SequenceBase;
+
+    // The sequence catches up after a rollback. The boot base then reveals a lost boot, and the receipt a rollback within one boot.
+    private static async Task<bool> IsRolledBackAsync(IMetadataStore metadata, SnapshotManifest head, SnapshotSource source, CancellationToken cancellationToken)
+        => source.Sequence > metadata.PublishedSequence
+            || (source.BootBase != 0 && source.BootBase != await ReadBootBaseAsync(metadata, head.HighestBoot, cancellationToken))
+            || (source.Receipt is { } property && string.CompareOrdinal((await BackupReceipt.FindAsync(metadata, property, cancellationToken))?.Snapshot, head.Name) < 0);
 }

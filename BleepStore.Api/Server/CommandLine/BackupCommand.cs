@@ -114,6 +114,7 @@ internal static class BackupCommand
             new BackupRepository(target), new RetentionPolicy(keep, MergeTimelines: mergeTimelines), isDryRun, TimeProvider.System, signals.Stop);
         var removed = isDryRun ? "would be removed" : "removed";
         var lines = result.Removed.Select(name => $"{name}  {removed}")
+            .Concat(result.KeptForRootKey.Select(name => $"{name}  kept because no newer snapshot includes its root key"))
             .Concat(result.Incomplete.Select(name => $"{name}  kept, but not counted because it is incomplete; see bleepstore backup verify"));
         foreach (var line in lines.Order(StringComparer.Ordinal))
         {

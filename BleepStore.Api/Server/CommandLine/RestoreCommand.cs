@@ -5,6 +5,7 @@ using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Server.RootKeys;
+using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.CommandLine;
 
@@ -24,12 +25,12 @@ internal static class RestoreCommand
         await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
         var repository = new BackupRepository(target);
         var manifest = await repository.ReadManifestAsync(await repository.SelectSnapshotAsync(selector, signals.Stop), signals.Stop);
-        if (selector is null && await Timelines.FindWarningAsync(repository, manifest, signals.Stop) is { } warning)
+        if (await Timelines.FindWarningAsync(repository, selector, manifest, signals.Stop) is { } warning)
         {
             await errors.WriteLineAsync(warning);
         }
 
-        var newKey = RequireRootKey(manifest, options, environment);
+        var newKey = await RequireRootKeyAsync(repository, manifest, options, environment, signals.Stop);
         var report = new CheckReport(output, errors, arguments.IsJson);
         report.ShowSnapshot(manifest.Name, target.Name);
         await using var place = await RestoreTarget.OpenAsync(
@@ -49,10 +50,11 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Checks up front that the restored store will have its root key. Returns the key if it must be installed from the snapshot.</summary>
-    private static RootKey? RequireRootKey(SnapshotManifest manifest, BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
+    /// <summary>Checks up front that the restored store will have its root key. Returns the key if it must be installed from the backup.</summary>
+    private static async Task<RootKey?> RequireRootKeyAsync(
+        BackupRepository repository, SnapshotManifest manifest, BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)
     {
-        if (manifest.RootKeyId is not { } needed)
+        if ((manifest.RootKeyId ?? await FindWrappingKeyIdAsync(repository, manifest, cancellationToken)) is not { } needed)
         {
             return null;
         }
@@ -65,13 +67,24 @@ internal static class RestoreCommand
             return key.Id == needed || key.FormerIds.Contains(needed) ? null : throw Missing($"the configured key is {key.Id}");
         }
 
-        return manifest.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : throw Missing("no root key was found");
+        var holder = await repository.ReadManifestsAsync(cancellationToken).Prepend(manifest)
+            .FirstOrDefaultAsync(snapshot => snapshot.RootKeyId == needed && snapshot.RootKey is not null, cancellationToken);
+        return holder?.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : throw Missing("no root key was found");
 
         StartException Missing(string found) => new(
             ExitCodes.StoreUnavailable,
             $"The snapshot needs the root key {needed}, but {found}. Copy the key file to {options.RootKeyPath} or set {RootKeyFile.EnvironmentVariable}. "
             + "Only backups made with --with-root-key include the key.");
     }
+
+    // A backup that ran without access to the root key has no key ID in its manifest. Wrapped secrets are the first rows of a snapshot.
+    private static async Task<string?> FindWrappingKeyIdAsync(BackupRepository repository, SnapshotManifest manifest, CancellationToken cancellationToken)
+        => (await repository.ReadRowsAsync(manifest.Metadata, cancellationToken).FirstAsync(cancellationToken)).Record switch
+        {
+            StoreKeyRecord key => RootKey.IdOf(key.WrappedKey.Span),
+            CredentialRecord credential => RootKey.IdOf(credential.WrappedSecret.Span),
+            _ => null,
+        };
 
     private static void RequireFreeSpace(SnapshotManifest manifest, RestoreTarget place)
     {

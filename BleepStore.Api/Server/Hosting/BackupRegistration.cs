@@ -2,6 +2,7 @@ using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.Backups;
 using BleepStore.Api.Maintenance.Backups.Buckets;
 using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Api.Rules.Content;
 using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Metadata;
@@ -18,6 +19,7 @@ internal static class BackupRegistration
         {
             Location = LocationOf(options),
             Ownership = store.Ownership,
+            Writes = options.Server.IsReadOnly ? null : provider.GetRequiredService<WriteQueue>(),
         });
         services.AddSingleton<Func<IBackupTarget>>(()
             => OpenTarget(options.Backup.Target ?? "", options, () => S3Access.Read(endpointUrl: null, region: null, environment.Variables)));

@@ -19,7 +19,7 @@ internal sealed record BucketRestoreSettings(
 /// Restores one bucket or prefix into a running store. Each version is committed by its own conditional command, so clients can keep writing
 /// and an interrupted restore can simply be repeated.
 /// </summary>
-internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, ObjectReader reader, RestoreKeys keys, TimeProvider time)
+internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, TimeProvider time)
 {
     private const int LargeObjectBytes = 1 << 20;
     private const int ConcurrentSmallKeys = 32;
@@ -31,9 +31,9 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
     {
         progress.Begin("metadata");
         var repository = new BackupRepository(target);
-        var manifest = await repository.ReadManifestAsync(await repository.SelectSnapshotAsync(settings.Snapshot, cancellationToken), cancellationToken);
+        var manifest = await repository.ReadManifestAsync(await SelectSnapshotAsync(repository, settings.Snapshot, cancellationToken), cancellationToken);
         report.Snapshot = manifest.Name;
-        if (settings.Snapshot is null && await Timelines.FindWarningAsync(repository, manifest, cancellationToken) is { } warning)
+        if (await Timelines.FindWarningAsync(repository, settings.Snapshot, manifest, cancellationToken) is { } warning)
         {
             report.AddNote(warning);
         }
@@ -61,6 +61,29 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
                     (versions, token) => RestoreKeyAsync(context, versions, token));
             }
         }
+    }
+
+    /// <summary>Selects a snapshot. If the target has several timelines, only a full name can select one that another copy of the store wrote.</summary>
+    private async Task<string> SelectSnapshotAsync(BackupRepository repository, string? selector, CancellationToken cancellationToken)
+    {
+        var name = await repository.SelectSnapshotAsync(selector, cancellationToken);
+        if (name.Equals(selector, StringComparison.OrdinalIgnoreCase))
+        {
+            return name;
+        }
+
+        var snapshots = await repository.ReadManifestsAsync(cancellationToken).Select(manifest => (manifest.Name, manifest.Timeline)).ToListAsync(cancellationToken);
+        if (snapshots.TrueForAll(snapshot => snapshot.Timeline == snapshots[0].Timeline))
+        {
+            return name;
+        }
+
+        // Corrupt manifests remain candidates, so that the restore fails instead of silently using an older snapshot.
+        var own = (await backups.FindLatestAsync(repository.Target, cancellationToken))?.Timeline;
+        var foreign = snapshots.Where(snapshot => snapshot.Timeline != own).Select(snapshot => snapshot.Name);
+        return BackupRepository.FindSnapshot((await repository.ListSnapshotsAsync(cancellationToken)).RemoveRange(foreign), selector)
+            ?? throw new BackupTargetException(
+                $"{repository.Target.Name} has several timelines, and the matching snapshots are not in this store's. Pass a full name from 'bleepstore backup list' to --snapshot.");
     }
 
     private async ValueTask RestoreKeyAsync(Context context, IEnumerable<SnapshotVersion> versions, CancellationToken cancellationToken)

@@ -44,6 +44,11 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         {
             if (HasSameContent(copy, version) && await IsCorruptAsync(copy, cancellationToken))
             {
+                if (!overwrite && !HasSameEncryption(copy, version))
+                {
+                    return (steps, true);
+                }
+
                 steps.Add(new RestoreStep(RestoreMode.Repair, copy.Order, latest.Order));
             }
         }
@@ -56,11 +61,20 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         // Unless versioning is enabled, a new version also replaces the null version, which may be behind a delete marker.
         var replacesData = !latest.IsDeleteMarker
             || (bucket.Versioning != VersioningState.Enabled
-                && await metadata.FindVersionAsync(bucket.BucketId, version.Key, ObjectRecord.NullVersion, cancellationToken) is { IsDeleteMarker: false });
+                && await metadata.FindVersionAsync(bucket.BucketId, version.Key, ObjectRecord.NullVersion, cancellationToken) is { IsDeleteMarker: false } hidden
+                && !(HasSameContent(hidden, version) && HasSameEncryption(hidden, version)));
         return replacesData && !overwrite ? (steps, true) : ([.. steps, new RestoreStep(RestoreMode.NewVersion, version.Order, latest.Order)], false);
     }
 
     private static bool HasSameContent(ObjectRecord x, ObjectRecord y) => (x.IsDeleteMarker, x.ETag, x.Size) == (y.IsDeleteMarker, y.ETag, y.Size);
+
+    // Customer keys are not stored, so only an identical record proves that two SSE-C objects use the same key.
+    private static bool HasSameEncryption(ObjectRecord x, ObjectRecord y) => x.Encryption?.Mode == y.Encryption?.Mode && x.Encryption?.Mode switch
+    {
+        EncryptionMode.SseC => x.Encryption == y.Encryption,
+        null or EncryptionMode.SseS3 => true,
+        _ => x.Encryption?.KeyId == y.Encryption?.KeyId,
+    };
 
     // A version that is deleted during the read also looks corrupt. The repair command then finds it gone and does nothing.
     private async Task<bool> IsCorruptAsync(ObjectRecord version, CancellationToken cancellationToken)

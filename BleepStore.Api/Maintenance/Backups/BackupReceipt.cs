@@ -1,0 +1,31 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+
+namespace BleepStore.Api.Maintenance.Backups;
+
+/// <summary>A store property that records a server's last backup to a target. It reveals both a wiped target and a rolled-back store.</summary>
+/// <param name="LastSuccess">The point in time of the latest complete snapshot, if any.</param>
+internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSuccess = null)
+{
+    // The name is hashed because some engines limit the length of a key.
+    public static string PropertyOf(IBackupTarget target)
+        => $"backup/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(BackupTargets.Normalize(target.Name))), 0, 16)}";
+
+    public static async Task<BackupReceipt?> FindAsync(IMetadataStore metadata, string property, CancellationToken cancellationToken)
+        => Parse(await metadata.FindPropertyAsync(property, cancellationToken));
+
+    /// <summary>Records a committed snapshot. The caller holds the target's lock, so there is no competing update.</summary>
+    public static async Task SaveAsync(IMetadataStore metadata, string property, SnapshotManifest snapshot, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var stored = await metadata.FindPropertyAsync(property, cancellationToken);
+        var receipt = new BackupReceipt(snapshot.Name, snapshot.Damaged == 0 ? snapshot.TakenAt : Parse(stored)?.LastSuccess);
+        var value = JsonSerializer.Serialize(receipt, BackupJson.Default.BackupReceipt);
+        await metadata.ExecuteAsync(new UpdateProperty { Time = now, Name = property, Expected = stored, Value = value }, cancellationToken);
+    }
+
+    private static BackupReceipt? Parse(string? json) => json is null ? null : JsonSerializer.Deserialize(json, BackupJson.Default.BackupReceipt);
+}
