@@ -191,12 +191,12 @@ internal sealed class DynamoServer : IAsyncDisposable
         Require(targets.Select(target => Text(target.Item, "pk") + " " + Text(target.Item, "sk")).Distinct().Count() == targets.Count, "Transaction request cannot include multiple operations on one item");
         targets.ForEach(target => CheckItem(target.Item));
         Require(targets.Sum(target => Size(target.Item)) <= MaxTransactionBytes, "Transaction request size exceeds 4 MB");
-        var holds = targets.Select(target => EvaluateCondition(target.Body, FindItem(target.Body["TableName"]!.GetValue<string>(), target.Item))).ToList();
-        if (holds.Contains(false))
+        var conditionsMet = targets.Select(target => EvaluateCondition(target.Body, FindItem(target.Body["TableName"]!.GetValue<string>(), target.Item))).ToList();
+        if (conditionsMet.Contains(false))
         {
             throw new ServiceException("TransactionCanceledException")
             {
-                Reasons = [.. holds.Select(hold => new JsonObject { ["Code"] = hold ? "None" : "ConditionalCheckFailed" })],
+                Reasons = [.. conditionsMet.Select(hold => new JsonObject { ["Code"] = hold ? "None" : "ConditionalCheckFailed" })],
             };
         }
 
@@ -261,9 +261,9 @@ internal sealed class DynamoServer : IAsyncDisposable
         Require(Size(item) <= MaxItemBytes, "Item size has exceeded the maximum allowed size");
     }
 
-    private static void Require(bool holds, string message)
+    private static void Require(bool conditionsMet, string message)
     {
-        if (!holds)
+        if (!conditionsMet)
             throw new ServiceException("ValidationException", message);
     }
 

@@ -17,7 +17,7 @@ internal static class SinkValues
 
     public static string Get(this SinkSettings settings, string name) => settings[name] ?? throw new ArgumentException($"{name} is not set.", nameof(name));
 
-    public static bool IsOn(this SinkSettings settings, string name) => bool.TryParse(settings[name], out var value) && value;
+    public static bool IsEnabled(this SinkSettings settings, string name) => bool.TryParse(settings[name], out var value) && value;
 
     public static long? GetNumber(this SinkSettings settings, string name) => TryNumber(settings[name], out var value) ? value : null;
 

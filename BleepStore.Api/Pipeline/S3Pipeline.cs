@@ -31,7 +31,7 @@ internal sealed partial class S3Pipeline(
     ReaderRegistry readers,
     S3ResponseWriter writer,
     IEnumerable<IRequestObserver> observers,
-    CorruptionReporter damage,
+    CorruptionReporter corruption,
     ReadOnlyMode readOnly,
     TimeProvider time,
     ILogger<S3Pipeline> logger)
@@ -70,7 +70,7 @@ internal sealed partial class S3Pipeline(
         {
             // The headers were sent or the connection failed. Abort so that the client cannot mistake a partial body for a complete one.
             response = S3Errors.InternalError;
-            damage.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+            corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
             Log.ResponseFailed(logger, exchange.RequestId, e);
             context.Abort();
         }
@@ -187,7 +187,7 @@ internal sealed partial class S3Pipeline(
     /// <summary>Maps an exception to an error response.</summary>
     private async ValueTask<S3Response> FailAsync(Exchange exchange, Exception e, CancellationToken cancellationToken)
     {
-        damage.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+        corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
         var error = ExceptionErrors.Map(e);
         // 501 and 507 are expected rejections and appear only in the access log.
         if (error.Status is >= 500 and not (501 or 507))

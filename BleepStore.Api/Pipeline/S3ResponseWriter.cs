@@ -7,7 +7,7 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>Writes all S3 responses: common headers, XML documents, errors and object data.</summary>
-internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionReporter damage, ILogger<S3ResponseWriter> logger)
+internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionReporter corruption, ILogger<S3ResponseWriter> logger)
 {
     private const int FirstBytes = 64 * 1024;
 
@@ -177,7 +177,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
             catch (Exception e) when (!context.Response.HasStarted && e is not OperationCanceledException)
             {
                 S3Response failed = ExceptionErrors.Map(e);
-                damage.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+                corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
                 Log.ReadFailed(logger, exchange.RequestId, e);
                 WriteHeaders(context, exchange, failed);
                 await WriteXmlAsync(context, exchange, failed);

@@ -116,8 +116,8 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
 
 /// <summary>A header that requires an additional permission.</summary>
 /// <param name="Action">The required IAM action.</param>
-/// <param name="Neutral">An optional header value that has no effect and so requires no permission.</param>
-internal readonly record struct HeaderAction(string Header, string Action, string? Neutral = null)
+/// <param name="ExemptValue">An optional header value that has no effect and so requires no permission.</param>
+internal readonly record struct HeaderAction(string Header, string Action, string? ExemptValue = null)
 {
     /// <summary>Headers for CreateBucket: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html</summary>
     public static readonly ImmutableArray<HeaderAction> ForNewBucket =
@@ -129,8 +129,8 @@ internal readonly record struct HeaderAction(string Header, string Action, strin
         new("x-amz-grant-write-acp", "s3:PutBucketAcl"),
         new("x-amz-grant-full-control", "s3:PutBucketAcl"),
         new("x-amz-object-ownership", "s3:PutBucketOwnershipControls"),
-        new("x-amz-bucket-object-lock-enabled", "s3:PutBucketObjectLockConfiguration", Neutral: "false"),
-        new("x-amz-bucket-object-lock-enabled", "s3:PutBucketVersioning", Neutral: "false"),
+        new("x-amz-bucket-object-lock-enabled", "s3:PutBucketObjectLockConfiguration", ExemptValue: "false"),
+        new("x-amz-bucket-object-lock-enabled", "s3:PutBucketVersioning", ExemptValue: "false"),
     ];
 
     /// <summary>Headers for operations that create an object.</summary>

@@ -6,16 +6,16 @@ namespace BleepStore.Api.WebConsole;
 
 /// <summary>Serves the console's ZIP download and permission endpoints. Requests are signed like S3 requests and run with the signer's permissions.</summary>
 internal sealed partial class ConsoleApi(
-    ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsolePermissions rights, ILogger<ConsoleApi> logger)
+    ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsolePermissions permissions, ILogger<ConsoleApi> logger)
 {
-    public const string RightsPath = ConsolePages.Path + "rights";
+    public const string PermissionsPath = ConsolePages.Path + "rights";
 
     private const string ArchivePath = ConsolePages.Path + "archive";
 
     private readonly RequestIds _requestIds = new();
 
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
-    public bool CanHandle(HttpContext context) => addresses.IsEnabled && (context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", RightsPath);
+    public bool CanHandle(HttpContext context) => addresses.IsEnabled && (context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", PermissionsPath);
 
     /// <summary>Handles the request. A failure mid-response aborts the connection so that a truncated download does not look complete.</summary>
     public async Task HandleAsync(HttpContext context)
@@ -32,7 +32,7 @@ internal sealed partial class ConsoleApi(
             }
 
             var bucket = request.Query["bucket"];
-            await (context.Request.Path == ArchivePath ? archive.WriteAsync(context, request, bucket ?? "") : rights.WriteAsync(context, request, bucket));
+            await (context.Request.Path == ArchivePath ? archive.WriteAsync(context, request, bucket ?? "") : permissions.WriteAsync(context, request, bucket));
         }
         catch (S3Exception e) when (!context.Response.HasStarted)
         {

@@ -62,9 +62,9 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
         foreach (var element in keys.EnumerateArray())
         {
             var key = element.GetString() ?? "";
-            if (await AddAsync(archive, VerifiedRequest.Verifier.ForObject(request, bucket, key), NameOf(key, prefix), cancellationToken) is { } refusal)
+            if (await AddAsync(archive, VerifiedRequest.Verifier.ForObject(request, bucket, key), NameOf(key, prefix), cancellationToken) is { } rejection)
             {
-                missing.Append(key).Append(": ").AppendLine(refusal.Message);
+                missing.Append(key).Append(": ").AppendLine(rejection.Message);
             }
 
             await output.FlushAsync(cancellationToken);
@@ -81,11 +81,11 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
     private async ValueTask<S3Error?> AddAsync(ZipArchive archive, VerifiedRequest request, string name, CancellationToken cancellationToken)
     {
         using var reader = readers.Enter(metadata.PublishedSequence);
-        var (records, refusal) = await authorizer.AuthorizeAsync(request, GetObject.Definition, cancellationToken);
+        var (records, rejection) = await authorizer.AuthorizeAsync(request, GetObject.Definition, cancellationToken);
         _ = RequesterPays.Charges(request, records, out var isUnpaid);
-        if (refusal is not null || isUnpaid)
+        if (rejection is not null || isUnpaid)
         {
-            return refusal ?? S3Errors.AccessDenied;
+            return rejection ?? S3Errors.AccessDenied;
         }
 
         var response = await read.HandleAsync(new S3Request(request, GetObject.Definition, records), withContent: true, cancellationToken);

@@ -34,7 +34,7 @@ internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses a
             return true;
         }
 
-        if (!path.StartsWith(Path, StringComparison.Ordinal) || path == ConsoleApi.RightsPath)
+        if (!path.StartsWith(Path, StringComparison.Ordinal) || path == ConsoleApi.PermissionsPath)
         {
             return false;
         }

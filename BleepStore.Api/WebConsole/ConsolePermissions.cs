@@ -27,11 +27,11 @@ internal sealed class ConsolePermissions(Authorizer authorizer, IMetadataStore m
     {
         var cancellationToken = context.RequestAborted;
         var record = bucket is null ? null : await metadata.FindBucketAsync(bucket, cancellationToken) ?? throw new S3Exception(Authorizer.MissingBucket(bucket));
-        var asked = VerifiedRequest.Verifier.ForObject(request, bucket, bucket is null ? null : request.Query["key"] ?? "any");
+        var sampleRequest = VerifiedRequest.Verifier.ForObject(request, bucket, bucket is null ? null : request.Query["key"] ?? "any");
         var allowed = new HashSet<string>(StringComparer.Ordinal);
         foreach (var definition in S3Operations.All.Select(route => route.Definition).Where(definition => definition.Header is null && !definition.TakesForm))
         {
-            if (await IsAllowedAsync(asked, definition, cancellationToken))
+            if (await IsAllowedAsync(sampleRequest, definition, cancellationToken))
             {
                 allowed.Add(definition.Name);
             }
@@ -55,14 +55,14 @@ internal sealed class ConsolePermissions(Authorizer authorizer, IMetadataStore m
         }
         else if (bucket is null && !allowed.Contains(nameof(ListBuckets)))
         {
-            await WriteOpenBucketsAsync(json, request, cancellationToken);
+            await WriteAccessibleBucketsAsync(json, request, cancellationToken);
         }
 
         json.WriteEndObject();
         await json.FlushAsync(cancellationToken);
     }
 
-    private async Task WriteOpenBucketsAsync(Utf8JsonWriter json, VerifiedRequest request, CancellationToken cancellationToken)
+    private async Task WriteAccessibleBucketsAsync(Utf8JsonWriter json, VerifiedRequest request, CancellationToken cancellationToken)
     {
         json.WriteStartArray("buckets");
         var account = ((Caller.Account)request.Caller).AccountId;

@@ -19,14 +19,14 @@ internal static class AppendBaseline
         var started = Stopwatch.GetTimestamp();
         for (var offset = 0L; Stopwatch.GetElapsedTime(started) < duration && !(latency.Count >= appends); offset += AppendBytes)
         {
-            var begun = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             RandomAccess.Write(file, bytes, offset);
             if (LinuxCalls.SyncData(file) is not 0 and var error)
             {
                 throw new IOException($"fdatasync failed with error {error}.");
             }
 
-            latency.Add(Stopwatch.GetElapsedTime(begun));
+            latency.Add(Stopwatch.GetElapsedTime(startedAt));
         }
 
         return latency;

@@ -31,12 +31,12 @@ internal static class BodyBaselines
     }
 
     /// <summary>Stores the body and its MD5 in a SQLite row.</summary>
-    public static RequestDelegate PutInline(GroupCommitter committer) => PutBy((path, eTag, body) => committer.AddAsync(path, eTag, body));
+    public static RequestDelegate PutInline(GroupCommitter committer) => CreatePutHandler((path, eTag, body) => committer.AddAsync(path, eTag, body));
 
     /// <summary>Stores the body in a PostgreSQL row.</summary>
-    public static RequestDelegate PutInPostgres(PostgresGroupCommitter groups) => PutBy((path, _, body) => groups.AddAsync(Encoding.UTF8.GetBytes(path), body));
+    public static RequestDelegate PutInPostgres(PostgresGroupCommitter groups) => CreatePutHandler((path, _, body) => groups.AddAsync(Encoding.UTF8.GetBytes(path), body));
 
-    private static RequestDelegate PutBy(Func<string, string, byte[], Task> add) => async context =>
+    private static RequestDelegate CreatePutHandler(Func<string, string, byte[], Task> add) => async context =>
     {
         var body = new byte[checked((int)context.Request.ContentLength!.Value)];
         await context.Request.Body.ReadExactlyAsync(body, context.RequestAborted);

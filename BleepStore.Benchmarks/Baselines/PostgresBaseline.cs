@@ -16,7 +16,7 @@ internal static class PostgresBaseline
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         end.CancelAfter(warmup + duration);
         var latency = new LatencyHistogram();
-        var begun = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, writers).Select(writer => Task.Run(() => WriteAsync(writer), cancellationToken)));
         return latency;
 
@@ -26,7 +26,7 @@ internal static class PostgresBaseline
             {
                 var started = Stopwatch.GetTimestamp();
                 await groups.AddAsync(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{writer:d4}/{number * 2654435761 % 1000003:d8}")), new byte[BodyBytes]);
-                if (Stopwatch.GetElapsedTime(begun) > warmup)
+                if (Stopwatch.GetElapsedTime(startedAt) > warmup)
                 {
                     lock (latency)
                     {

@@ -77,7 +77,7 @@ internal sealed class LoadOptions
             {
                 SizeBytes = parsed.GetResult(_size) is { Implicit: false } ? parsed.GetValue(_size) : null,
                 Keys = parsed.GetValue(_keys),
-                Proof = new UploadSigning(UploadSigning.FindForm(parsed.GetValue(_form)!)!.Value, UploadSigning.FindChecksum(parsed.GetValue(_checksum)!)),
+                Signing = new UploadSigning(UploadSigning.FindForm(parsed.GetValue(_form)!)!.Value, UploadSigning.FindChecksum(parsed.GetValue(_checksum)!)),
                 Position = parsed.GetValue(_at),
                 HasDelimiter = parsed.GetValue(_delimiter),
                 Parts = parsed.GetValue(_parts),

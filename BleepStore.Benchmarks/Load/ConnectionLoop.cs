@@ -27,7 +27,7 @@ internal sealed class ConnectionLoop(S3Endpoint endpoint, IRequestSource source,
     public void Run()
     {
         using var connection = new HttpConnection(endpoint.Url);
-        while (!phase.IsOver && Errors < MaxErrors)
+        while (!phase.IsStopped && Errors < MaxErrors)
         {
             var started = schedule is null ? Stopwatch.GetTimestamp() : schedule.Take();
             if (started is not { } due || source.Next() is not { } request)

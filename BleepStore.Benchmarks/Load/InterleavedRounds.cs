@@ -27,9 +27,9 @@ internal static class InterleavedRounds
             var first = (round - 1) % probes.Count;
             foreach (var probe in probes.Skip(first).Concat(probes.Take(first)))
             {
-                var what = $"{probe.Name}, round {round} of {rounds}";
-                progress(what);
-                results[probe.Name].Add(await probe.RunAsync(round == 1, text => progress($"{what}: {text}"), cancellationToken));
+                var label = $"{probe.Name}, round {round} of {rounds}";
+                progress(label);
+                results[probe.Name].Add(await probe.RunAsync(round == 1, text => progress($"{label}: {text}"), cancellationToken));
             }
         }
 

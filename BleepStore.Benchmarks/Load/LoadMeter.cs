@@ -13,7 +13,7 @@ internal sealed class LoadMeter
     {
         _processIds = processIds;
         ProcessUsage.ResetPeak(processIds);
-        ResidentBeforeBytes = Known(ProcessUsage.Resident);
+        ResidentBeforeBytes = MeasureIfAvailable(ProcessUsage.Resident);
         _server = ProcessUsage.Cpu(processIds);
         _generator = Environment.CpuUsage.TotalTime;
         Started = Stopwatch.GetTimestamp();
@@ -30,9 +30,9 @@ internal sealed class LoadMeter
         _processIds.Length > 0 ? ProcessUsage.Cpu(_processIds) - _server : null,
         Environment.CpuUsage.TotalTime - _generator);
 
-    public long? ResidentBytes() => Known(ProcessUsage.Resident);
+    public long? ResidentBytes() => MeasureIfAvailable(ProcessUsage.Resident);
 
-    public long? PeakResidentBytes() => Known(ProcessUsage.Peak);
+    public long? PeakResidentBytes() => MeasureIfAvailable(ProcessUsage.Peak);
 
-    private long? Known(Func<int[], long> read) => _processIds.Length > 0 ? read(_processIds) : null;
+    private long? MeasureIfAvailable(Func<int[], long> read) => _processIds.Length > 0 ? read(_processIds) : null;
 }

@@ -4,17 +4,17 @@ namespace BleepStore.Benchmarks.Load;
 internal sealed class LoadPhase
 {
     private volatile bool _isRecording;
-    private volatile bool _isOver;
+    private volatile bool _isStopped;
 
     public bool IsRecording => _isRecording;
 
-    public bool IsOver => _isOver;
+    public bool IsStopped => _isStopped;
 
     public void StartRecording() => _isRecording = true;
 
     public void End()
     {
         _isRecording = false;
-        _isOver = true;
+        _isStopped = true;
     }
 }

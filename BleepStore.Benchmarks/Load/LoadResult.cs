@@ -56,8 +56,8 @@ internal sealed record LoadResult
     /// <summary>Combines runs by taking the median of each metric and summing errors and unsent requests.</summary>
     public static LoadResult MedianOf(IReadOnlyList<LoadResult> runs)
     {
-        double Of(Func<LoadResult, double> figure) => Median(runs.Select(figure));
-        double? OfKnown(Func<LoadResult, double?> figure) => runs.All(run => figure(run) is not null) ? Median(runs.Select(run => figure(run)!.Value)) : null;
+        double Of(Func<LoadResult, double> metric) => Median(runs.Select(metric));
+        double? OfKnown(Func<LoadResult, double?> metric) => runs.All(run => metric(run) is not null) ? Median(runs.Select(run => metric(run)!.Value)) : null;
 
         return new LoadResult
         {

@@ -8,7 +8,7 @@ internal static class LoadChart
 {
     private static readonly string[] Colors = ["#3b6fb6", "#d9822b", "#4c9a5f", "#8a5fb0"];
 
-    private static readonly (string Title, Func<LoadResult, double?> Figure)[] Figures =
+    private static readonly (string Title, Func<LoadResult, double?> Figure)[] Metrics =
     [
         ("operations per second", result => result.OperationsPerSecond),
         ("MB per second", result => result.MegabytesPerSecond),
@@ -22,15 +22,15 @@ internal static class LoadChart
 
     public static string Draw(string title, IReadOnlyList<(string Name, LoadResult Result)> results)
     {
-        var groups = Figures.Select(figure => (figure.Title, Bars(figure.Figure, results))).Where(group => group.Item2.Count > 0);
+        var groups = Metrics.Select(metric => (metric.Title, Bars(metric.Figure, results))).Where(group => group.Item2.Count > 0);
         return BarChart.Draw(title, [.. groups], mark: null);
     }
 
-    private static IReadOnlyList<ChartBar> Bars(Func<LoadResult, double?> figure, IReadOnlyList<(string Name, LoadResult Result)> results)
+    private static IReadOnlyList<ChartBar> Bars(Func<LoadResult, double?> metric, IReadOnlyList<(string Name, LoadResult Result)> results)
     {
-        var most = results.Max(entry => figure(entry.Result)) is > 0 and var largest ? largest : 1;
-        return [.. results.Select((entry, index) => (entry.Name, Value: figure(entry.Result), Colour: Colors[index % Colors.Length]))
+        var max = results.Max(entry => metric(entry.Result)) is > 0 and var largest ? largest : 1;
+        return [.. results.Select((entry, index) => (entry.Name, Value: metric(entry.Result), Colour: Colors[index % Colors.Length]))
             .Where(bar => bar.Value is not null)
-            .Select(bar => new ChartBar(bar.Name, bar.Value!.Value / most, bar.Value.Value.ToString("#,0.#", CultureInfo.InvariantCulture), bar.Colour))];
+            .Select(bar => new ChartBar(bar.Name, bar.Value!.Value / max, bar.Value.Value.ToString("#,0.#", CultureInfo.InvariantCulture), bar.Colour))];
     }
 }

@@ -26,7 +26,7 @@ internal static class AgedStoreTargets
         ])
     {
         IsLong = true,
-        IsOnce = true,
+        IsSingleRound = true,
         SeedSteps = [ListTargets.FillManyAsync, RewriteHalfAsync],
     };
 

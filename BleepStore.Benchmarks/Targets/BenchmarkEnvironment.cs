@@ -74,16 +74,16 @@ internal sealed class BenchmarkEnvironment : IAsyncDisposable
     public async Task<LoadTarget> GetBaselineAsync(string name, long sizeBytes, CancellationToken cancellationToken)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"{name}-{sizeBytes}");
-        if (!_baselines.TryGetValue(id, out var spike))
+        if (!_baselines.TryGetValue(id, out var baseline))
         {
             string[] arguments = ["spike", name, "--data", _directory, "--size", sizeBytes.ToString(CultureInfo.InvariantCulture)];
             var program = Path.Combine(AppContext.BaseDirectory, "BleepStore.Benchmarks");
-            spike = await ChildServer.StartAsync(
+            baseline = await ChildServer.StartAsync(
                 program, arguments, new Dictionary<string, string>(), Path.Combine(_directory, $"ready-{id}.json"), cancellationToken);
-            _baselines.Add(id, spike);
+            _baselines.Add(id, baseline);
         }
 
-        return Target($"spike {name}", spike, isS3: false);
+        return Target($"spike {name}", baseline, isS3: false);
     }
 
     /// <summary>

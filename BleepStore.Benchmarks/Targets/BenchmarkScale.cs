@@ -30,7 +30,7 @@ internal sealed record BenchmarkScale
     public int WrittenKeys { get; init; } = 40_000;
 
     /// <summary>The number of objects in the 64 KiB and 1 MiB workloads.</summary>
-    public int LargerKeys { get; init; } = 500;
+    public int MediumObjectCount { get; init; } = 500;
 
     public long LargeBytes { get; init; } = 64 * MiB;
 
@@ -65,7 +65,7 @@ internal sealed record BenchmarkScale
         Connections = 4,
         ReadKeys = 20,
         WrittenKeys = 200,
-        LargerKeys = 4,
+        MediumObjectCount = 4,
         LargeBytes = 2 * MiB,
         HugeBytes = 8 * MiB,
         DeletedKeys = 100,

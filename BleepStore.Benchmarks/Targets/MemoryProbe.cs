@@ -13,10 +13,10 @@ internal sealed class MemoryProbe(string name, BenchmarkEnvironment servers, Tim
 
     public async Task<LoadResult> RunAsync(bool isFirst, Action<string> progress, CancellationToken cancellationToken)
     {
-        var begun = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         await Task.Delay(idleTime, cancellationToken);
         var latency = new LatencyHistogram();
-        latency.Add(Stopwatch.GetElapsedTime(begun));
+        latency.Add(Stopwatch.GetElapsedTime(startedAt));
         return LoadResult.FromTimings(latency, latency.Max) with { ResidentBytes = ProcessUsage.Resident(servers.Store.ProcessIds) };
     }
 }

@@ -40,38 +40,38 @@ internal enum ComparisonKind
 }
 
 /// <summary>A performance target: an upper or lower limit on a metric, optionally relative to a baseline measured in the same rounds.</summary>
-internal sealed record PerformanceTarget(string Text, Metric Figure, Metric? Reference, ComparisonKind Kind, double Limit, bool IsAtMost)
+internal sealed record PerformanceTarget(string Text, Metric Measured, Metric? Reference, ComparisonKind Kind, double Limit, bool IsAtMost)
 {
     /// <summary>The other S3 product that this target compares BleepStore with, or null if the target always applies.</summary>
     public PeerKind? Peer { get; init; }
 
-    public static PerformanceTarget AtMost(string text, double limit, Metric figure, Metric reference) => new(text, figure, reference, ComparisonKind.Ratio, limit, IsAtMost: true);
+    public static PerformanceTarget AtMost(string text, double limit, Metric measured, Metric reference) => new(text, measured, reference, ComparisonKind.Ratio, limit, IsAtMost: true);
 
-    public static PerformanceTarget AtLeast(string text, double limit, Metric figure, Metric reference) => new(text, figure, reference, ComparisonKind.Ratio, limit, IsAtMost: false);
+    public static PerformanceTarget AtLeast(string text, double limit, Metric measured, Metric reference) => new(text, measured, reference, ComparisonKind.Ratio, limit, IsAtMost: false);
 
-    public static PerformanceTarget AtMost(string text, double limit, Metric figure) => new(text, figure, null, ComparisonKind.Value, limit, IsAtMost: true);
+    public static PerformanceTarget AtMost(string text, double limit, Metric measured) => new(text, measured, null, ComparisonKind.Value, limit, IsAtMost: true);
 
-    public static PerformanceTarget AtLeast(string text, double limit, Metric figure) => new(text, figure, null, ComparisonKind.Value, limit, IsAtMost: false);
+    public static PerformanceTarget AtLeast(string text, double limit, Metric measured) => new(text, measured, null, ComparisonKind.Value, limit, IsAtMost: false);
 
-    public static PerformanceTarget AddsAtMost(string text, double limit, Metric figure, Metric reference) => new(text, figure, reference, ComparisonKind.Difference, limit, IsAtMost: true);
+    public static PerformanceTarget AddsAtMost(string text, double limit, Metric measured, Metric reference) => new(text, measured, reference, ComparisonKind.Difference, limit, IsAtMost: true);
 
     /// <summary>Compares the median results with the limit. Returns null if a required probe was skipped because no peer was configured.</summary>
     public TargetResult? Evaluate(IReadOnlyDictionary<string, LoadResult> medians)
     {
-        if (!medians.TryGetValue(Figure.Probe, out var subject) || (Reference is not null && !medians.ContainsKey(Reference.Probe)))
+        if (!medians.TryGetValue(Measured.Probe, out var subject) || (Reference is not null && !medians.ContainsKey(Reference.Probe)))
         {
             return null;
         }
 
-        var figure = Figure.Read(subject);
+        var measured = Measured.Read(subject);
         var reference = Reference?.Read(medians[Reference.Probe]);
         var measure = Kind switch
         {
-            ComparisonKind.Ratio => figure / reference!.Value,
-            ComparisonKind.Difference => figure - reference!.Value,
-            _ => figure,
+            ComparisonKind.Ratio => measured / reference!.Value,
+            ComparisonKind.Difference => measured - reference!.Value,
+            _ => measured,
         };
-        return new TargetResult(Text, Figure.Unit, figure, Reference?.Probe, reference, Kind, measure, Limit, IsAtMost, IsAtMost ? measure <= Limit : measure >= Limit);
+        return new TargetResult(Text, Measured.Unit, measured, Reference?.Probe, reference, Kind, measure, Limit, IsAtMost, IsAtMost ? measure <= Limit : measure >= Limit);
     }
 }
 

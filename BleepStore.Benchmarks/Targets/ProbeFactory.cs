@@ -35,9 +35,9 @@ internal sealed class ProbeFactory(BenchmarkEnvironment servers, BenchmarkScale 
     }
 
     /// <summary>Creates a probe for a baseline server.</summary>
-    public async Task<IProbe> BaselineAsync(string name, string spike, string workload, WorkloadSettings settings)
+    public async Task<IProbe> BaselineAsync(string name, string baseline, string workload, WorkloadSettings settings)
     {
-        var target = await servers.GetBaselineAsync(spike, settings.SizeBytes ?? 0, cancellationToken);
+        var target = await servers.GetBaselineAsync(baseline, settings.SizeBytes ?? 0, cancellationToken);
         return new LoadProbe(name, target, Workload(target, workload, settings), Settings(null));
     }
 

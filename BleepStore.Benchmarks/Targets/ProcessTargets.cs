@@ -8,11 +8,11 @@ internal static class ProcessTargets
 {
     private const string Start = "start";
     private const string Loaded = "immediately after load";
-    private const string Rest = "12 seconds after load";
+    private const string Idle = "12 seconds after load";
     private const string Upload = "PUT 1 GiB";
 
     // Long enough for two of the server's idle checks, which run every five seconds.
-    private static readonly TimeSpan RestTime = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(12);
 
     /// <summary>Runs before all workloads.</summary>
     public static TargetGroup First { get; } = new(
@@ -29,15 +29,15 @@ internal static class ProcessTargets
         context => Task.FromResult<IReadOnlyList<IProbe>>(
         [
             new MemoryProbe(Loaded, context.Servers, TimeSpan.Zero),
-            new MemoryProbe(Rest, context.Servers, context.Scale.Requests is null ? RestTime : TimeSpan.Zero),
-            context.Store(Upload, requests => new PutWorkload(requests, context.Scale.HugeBytes, keys: 1, UploadSigning.Presigned, isOnce: true), connections: 1),
+            new MemoryProbe(Idle, context.Servers, context.Scale.Requests is null ? IdleTime : TimeSpan.Zero),
+            context.Store(Upload, requests => new PutWorkload(requests, context.Scale.HugeBytes, keys: 1, UploadSigning.Presigned, writeOnce: true), connections: 1),
         ]),
         [
             PerformanceTarget.AtMost("Memory immediately after load", 150, Metric.Memory(Loaded)),
-            PerformanceTarget.AtMost("Idle memory after load", 150, Metric.Memory(Rest)),
+            PerformanceTarget.AtMost("Idle memory after load", 150, Metric.Memory(Idle)),
             PerformanceTarget.AtMost("PUT 1 GiB, memory", 30, Metric.AddedMemory(Upload)),
         ])
     {
-        IsOnce = true,
+        IsSingleRound = true,
     };
 }

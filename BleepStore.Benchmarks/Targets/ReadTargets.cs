@@ -62,7 +62,7 @@ internal static class ReadTargets
 
     private static WorkloadSettings Small(BenchmarkScale scale) => new() { SizeBytes = KiB, Keys = scale.ReadKeys };
 
-    private static WorkloadSettings Medium(BenchmarkScale scale) => new() { SizeBytes = MiB, Keys = scale.LargerKeys };
+    private static WorkloadSettings Medium(BenchmarkScale scale) => new() { SizeBytes = MiB, Keys = scale.MediumObjectCount };
 
     private static WorkloadSettings Large(BenchmarkScale scale) => new() { SizeBytes = scale.LargeBytes, Keys = 4 };
 }

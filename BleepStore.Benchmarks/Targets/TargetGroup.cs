@@ -15,5 +15,5 @@ internal sealed record TargetGroup(string Name, Func<ProbeFactory, Task<IReadOnl
     public bool IsLong { get; init; }
 
     /// <summary>Whether the group needs only one round.</summary>
-    public bool IsOnce { get; init; }
+    public bool IsSingleRound { get; init; }
 }

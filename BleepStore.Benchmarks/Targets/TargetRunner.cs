@@ -25,12 +25,12 @@ internal static class TargetRunner
         {
             var probes = await group.CreateProbesAsync(context);
             var results = await InterleavedRounds.RunAsync(
-                probes, group.IsOnce ? 1 : context.Scale.Rounds, text => progress.Show($"{group.Name}: {text}"), context.CancellationToken);
+                probes, group.IsSingleRound ? 1 : context.Scale.Rounds, text => progress.Show($"{group.Name}: {text}"), context.CancellationToken);
             progress.Clear();
             var medians = probes.ToDictionary(probe => probe.Name, probe => LoadResult.MedianOf(results[probe.Name]));
-            var judged = group.Targets.Where(target => target.Peer is null || target.Peer == peer).Select(target => target.Evaluate(medians)).OfType<TargetResult>().ToArray();
-            onResults(judged);
-            outcomes.AddRange(judged);
+            var evaluated = group.Targets.Where(target => target.Peer is null || target.Peer == peer).Select(target => target.Evaluate(medians)).OfType<TargetResult>().ToArray();
+            onResults(evaluated);
+            outcomes.AddRange(evaluated);
             all.AddRange(medians.Select(entry => ($"{group.Name}: {entry.Key}", entry.Value)));
             rounds.Add(group.Name, results);
         }

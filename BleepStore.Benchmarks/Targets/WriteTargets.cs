@@ -74,12 +74,12 @@ internal static class WriteTargets
     /// <summary>The 1 KiB write settings, shared with other groups.</summary>
     public static WorkloadSettings Small(BenchmarkScale scale) => new() { SizeBytes = KiB, Keys = scale.WrittenKeys };
 
-    private static WorkloadSettings Middle(BenchmarkScale scale) => new() { SizeBytes = 64 * KiB, Keys = scale.LargerKeys };
+    private static WorkloadSettings Middle(BenchmarkScale scale) => new() { SizeBytes = 64 * KiB, Keys = scale.MediumObjectCount };
 
-    private static WorkloadSettings Medium(BenchmarkScale scale) => new() { SizeBytes = MiB, Keys = scale.LargerKeys };
+    private static WorkloadSettings Medium(BenchmarkScale scale) => new() { SizeBytes = MiB, Keys = scale.MediumObjectCount };
 
     private static WorkloadSettings WithSigning(BenchmarkScale scale, UploadForm form, Crc? checksum = null)
-        => Medium(scale) with { Proof = new UploadSigning(form, checksum) };
+        => Medium(scale) with { Signing = new UploadSigning(form, checksum) };
 
     private static TargetGroup Forms(string name, string size, Func<BenchmarkScale, WorkloadSettings> settings)
     {
@@ -91,7 +91,7 @@ internal static class WriteTargets
             context => Task.FromResult<IReadOnlyList<IProbe>>(
             [
                 context.Store(presigned, "put", settings(context.Scale)),
-                .. forms.Select(form => context.Store($"{size}, {form.Name}", "put", settings(context.Scale) with { Proof = new UploadSigning(form.Form, Checksum: null) })),
+                .. forms.Select(form => context.Store($"{size}, {form.Name}", "put", settings(context.Scale) with { Signing = new UploadSigning(form.Form, Checksum: null) })),
             ]),
             [.. forms.Select(form => PerformanceTarget.AtMost($"{size}, {form.Name} vs. presigned", 1.3, Metric.Cpu($"{size}, {form.Name}"), Metric.Cpu(presigned)))]);
     }

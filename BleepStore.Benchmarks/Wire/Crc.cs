@@ -35,9 +35,9 @@ internal sealed class Crc
         var value = _mask;
         foreach (var piece in pieces)
         {
-            foreach (var one in piece.AsSpan())
+            foreach (var octet in piece.AsSpan())
             {
-                value = _table[(byte)value ^ one] ^ (value >> 8);
+                value = _table[(byte)value ^ octet] ^ (value >> 8);
             }
         }
 

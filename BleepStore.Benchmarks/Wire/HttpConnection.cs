@@ -12,7 +12,7 @@ namespace BleepStore.Benchmarks.Wire;
 internal sealed class HttpConnection : IDisposable
 {
     private const int BufferBytes = 256 << 10;
-    private const int KeptErrorBytes = 400;
+    private const int CapturedErrorBytes = 400;
 
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMinutes(2);
 
@@ -139,7 +139,7 @@ internal sealed class HttpConnection : IDisposable
 
         _start = headEnd;
         var length = isHead || status is 204 or 304 ? 0 : head.IsChunked ? ReadChunks(keep) : ReadBytes(head.ContentLength, keep);
-        if (head.Closes)
+        if (head.ClosesConnection)
         {
             Close();
         }
@@ -183,7 +183,7 @@ internal sealed class HttpConnection : IDisposable
             }
 
             var taken = (int)Math.Min(left, _end - _start);
-            Keep(taken, keep);
+            Capture(taken, keep);
             _start += taken;
             left -= taken;
         }
@@ -235,11 +235,11 @@ internal sealed class HttpConnection : IDisposable
         }
     }
 
-    private void Keep(int count, bool keep)
+    private void Capture(int count, bool keep)
     {
         if (keep)
         {
-            _kept.Write(_buffer, _start, CaptureResponses ? count : (int)Math.Min(count, KeptErrorBytes - _kept.Length));
+            _kept.Write(_buffer, _start, CaptureResponses ? count : (int)Math.Min(count, CapturedErrorBytes - _kept.Length));
         }
     }
 

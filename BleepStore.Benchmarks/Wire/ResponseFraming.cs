@@ -4,13 +4,13 @@ using System.Text;
 namespace BleepStore.Benchmarks.Wire;
 
 /// <summary>The response headers that determine message framing.</summary>
-internal readonly record struct ResponseFraming(long ContentLength, bool IsChunked, bool Closes)
+internal readonly record struct ResponseFraming(long ContentLength, bool IsChunked, bool ClosesConnection)
 {
     public static ResponseFraming Parse(ReadOnlySpan<byte> head)
     {
         var length = 0L;
         var isChunked = false;
-        var closes = false;
+        var closesConnection = false;
         while (true)
         {
             // Advance to the next header line. An empty line ends the headers.
@@ -19,7 +19,7 @@ internal readonly record struct ResponseFraming(long ContentLength, bool IsChunk
             var end = head.IndexOf((byte)'\r');
             if (end <= 0 || colon < 0)
             {
-                return new ResponseFraming(length, isChunked, closes);
+                return new ResponseFraming(length, isChunked, closesConnection);
             }
 
             // Check the name length first to skip most headers cheaply.
@@ -33,7 +33,7 @@ internal readonly record struct ResponseFraming(long ContentLength, bool IsChunk
                     isChunked = true;
                     break;
                 case 10 when Ascii.EqualsIgnoreCase(name, "connection"u8):
-                    closes = Ascii.EqualsIgnoreCase(Value(head, colon, end), "close"u8);
+                    closesConnection = Ascii.EqualsIgnoreCase(Value(head, colon, end), "close"u8);
                     break;
             }
         }

@@ -3,13 +3,13 @@ using BleepStore.Benchmarks.Load;
 namespace BleepStore.Benchmarks.Workloads;
 
 /// <summary>A deterministic mix of 45% GET, 30% HEAD, 15% PUT and 10% DELETE. Deletes use the same keys as the PUTs.</summary>
-internal sealed class MixedWorkload(RequestFactory requests, long sizeBytes, int keys, UploadSigning proof) : Workload
+internal sealed class MixedWorkload(RequestFactory requests, long sizeBytes, int keys, UploadSigning signing) : Workload
 {
     private static readonly byte[] Order = CreateOrder();
 
     private readonly ReadWorkload _get = new(requests, isHead: false, sizeBytes, keys);
     private readonly ReadWorkload _head = new(requests, isHead: true, sizeBytes, keys);
-    private readonly PutWorkload _put = new(requests, sizeBytes, keys, proof);
+    private readonly PutWorkload _put = new(requests, sizeBytes, keys, signing);
 
     public override void Prepare(Preparation preparation) => _get.Prepare(preparation);
 

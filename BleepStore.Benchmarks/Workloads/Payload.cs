@@ -23,7 +23,7 @@ internal sealed class Payload
         Pieces = [.. Enumerable.Range(0, (int)((lengthBytes + PieceBytes - 1) / PieceBytes))
             .Select(index => new ArraySegment<byte>(piece, 0, (int)Math.Min(PieceBytes, lengthBytes - ((long)index * PieceBytes))))];
         _sha256 = new(HashAll);
-        _chunks = new(Cut);
+        _chunks = new(SplitIntoChunks);
     }
 
     public Payload(byte[] bytes)
@@ -31,7 +31,7 @@ internal sealed class Payload
         LengthBytes = bytes.Length;
         Pieces = [new(bytes)];
         _sha256 = new(HashAll);
-        _chunks = new(Cut);
+        _chunks = new(SplitIntoChunks);
     }
 
     public static Payload Empty { get; } = new(0);
@@ -68,7 +68,7 @@ internal sealed class Payload
         return Convert.ToHexStringLower(hash.GetHashAndReset());
     }
 
-    private List<PayloadChunk> Cut()
+    private List<PayloadChunk> SplitIntoChunks()
     {
         var known = new Dictionary<(int Offset, int Count), PayloadChunk>();
         var chunks = new List<PayloadChunk>();

@@ -4,7 +4,7 @@ using BleepStore.Benchmarks.Load;
 namespace BleepStore.Benchmarks.Workloads;
 
 /// <summary>Uploads fixed-size objects. Each run uses new keys and either cycles through them or writes each key once.</summary>
-internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int keys, UploadSigning proof, bool isOnce = false) : Workload
+internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int keys, UploadSigning signing, bool writeOnce = false) : Workload
 {
     /// <summary>Runs that write more than this delete their objects afterward to avoid filling the disk.</summary>
     private const long CleanupThresholdBytes = 64 << 20;
@@ -12,13 +12,13 @@ internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int k
     private readonly Payload _payload = new(sizeBytes);
     private int _run;
 
-    public override bool IsFinite => isOnce;
+    public override bool IsFinite => writeOnce;
 
     public override IReadOnlyList<IRequestSource> Open(int connections)
     {
         _run++;
-        var puts = Enumerable.Range(0, keys).Select(number => requests.Put(KeyOf(number), _payload, proof)).ToArray();
-        return isOnce ? Once(puts, connections) : Ring(puts, connections);
+        var puts = Enumerable.Range(0, keys).Select(number => requests.Put(KeyOf(number), _payload, signing)).ToArray();
+        return writeOnce ? Once(puts, connections) : Ring(puts, connections);
     }
 
     public override void CleanUp(Preparation preparation)
@@ -30,5 +30,5 @@ internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int k
     }
 
     /// <summary>Returns a key for the current run.</summary>
-    public string KeyOf(int number) => string.Create(CultureInfo.InvariantCulture, $"put/{sizeBytes}/{proof.Form}-{proof.Checksum?.HeaderName}/{_run}/{number:d6}");
+    public string KeyOf(int number) => string.Create(CultureInfo.InvariantCulture, $"put/{sizeBytes}/{signing.Form}-{signing.Checksum?.HeaderName}/{_run}/{number:d6}");
 }

@@ -50,7 +50,7 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
     public PreparedRequest List(IEnumerable<(string Name, string Value)> parameters, long? responseBytes = null)
         => Presigned("GET", BucketPath, [("list-type", "2"), .. parameters], null, responseBytes: responseBytes);
 
-    public PreparedRequest Put(string key, Payload payload, UploadSigning proof) => Upload(endpoint.PathOf(key), [], payload, proof);
+    public PreparedRequest Put(string key, Payload payload, UploadSigning signing) => Upload(endpoint.PathOf(key), [], payload, signing);
 
     /// <summary>Builds a DeleteObjects request in quiet mode, which reports only errors.</summary>
     public PreparedRequest DeleteObjects(IEnumerable<string> keys)
@@ -79,13 +79,13 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 
     public PreparedRequest AbortUpload(string key, string uploadId) => Presigned("DELETE", endpoint.PathOf(key), [("uploadId", uploadId)], null);
 
-    private PreparedRequest Upload(string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadSigning proof) => proof.Form switch
+    private PreparedRequest Upload(string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadSigning signing) => signing.Form switch
     {
         UploadForm.Presigned => Presigned("PUT", path, parameters, payload),
-        UploadForm.Unsigned => Signed(path, parameters, payload, RequestSigner.UnsignedPayload, ChecksumHeader(payload, proof.Checksum)),
-        UploadForm.Sha256 => Signed(path, parameters, payload, payload.Sha256, ChecksumHeader(payload, proof.Checksum)),
+        UploadForm.Unsigned => Signed(path, parameters, payload, RequestSigner.UnsignedPayload, ChecksumHeader(payload, signing.Checksum)),
+        UploadForm.Sha256 => Signed(path, parameters, payload, payload.Sha256, ChecksumHeader(payload, signing.Checksum)),
         UploadForm.SignedChunks => new ChunkedUpload(Signer, path, RequestSigner.CanonicalQuery(parameters), payload).Signed(),
-        _ => new ChunkedUpload(Signer, path, RequestSigner.CanonicalQuery(parameters), payload).WithTrailer(proof.Checksum ?? Crc.Crc32),
+        _ => new ChunkedUpload(Signer, path, RequestSigner.CanonicalQuery(parameters), payload).WithTrailer(signing.Checksum ?? Crc.Crc32),
     };
 
     private PreparedRequest Presigned(

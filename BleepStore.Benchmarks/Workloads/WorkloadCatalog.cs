@@ -10,7 +10,7 @@ internal sealed record WorkloadSettings
     /// <summary>The number of objects, or the number of uploads for multipart workloads.</summary>
     public int? Keys { get; init; }
 
-    public UploadSigning Proof { get; init; } = UploadSigning.Presigned;
+    public UploadSigning Signing { get; init; } = UploadSigning.Presigned;
 
     public ListPosition Position { get; init; }
 
@@ -52,14 +52,14 @@ internal static class WorkloadCatalog
         {
             "get" => new ReadWorkload(requests, isHead: false, size, keys),
             "head" => new ReadWorkload(requests, isHead: true, size, keys),
-            "put" => new PutWorkload(requests, size, keys, settings.Proof),
+            "put" => new PutWorkload(requests, size, keys, settings.Signing),
             "delete" => new DeleteWorkload(requests, isBatch: false, size, keys),
             "delete-batch" => new DeleteWorkload(requests, isBatch: true, size, keys),
             "range" => new RangeWorkload(requests, settings.SizeBytes ?? 1 << 30),
             "list" => new ListWorkload(requests, settings.Keys ?? 100_000, settings.Position, settings.HasDelimiter, settings.IsFilled),
             "upload" => new UploadPartWorkload(requests, settings.Keys ?? 4, settings.Parts, settings.PartBytes),
             "complete" => new CompleteUploadWorkload(requests, settings.Keys ?? 4, settings.Parts, settings.PartBytes),
-            "mixed" => new MixedWorkload(requests, size, keys, settings.Proof),
+            "mixed" => new MixedWorkload(requests, size, keys, settings.Signing),
             _ => throw new LoadException($"Unknown workload '{name}'."),
         };
     }

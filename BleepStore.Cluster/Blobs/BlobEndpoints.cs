@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace BleepStore.Cluster.Blobs;
 
 /// <summary>Handles requests from peers to read, store, delete, list and repair blobs.</summary>
-internal sealed class BlobEndpoints(LocalObjectStorage local, BlobReceiver arriving, BlobRepair repair)
+internal sealed class BlobEndpoints(LocalObjectStorage local, BlobReceiver receiver, BlobRepair repair)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -19,7 +19,7 @@ internal sealed class BlobEndpoints(LocalObjectStorage local, BlobReceiver arriv
             {
                 if (context.Request.Query["leaving"] is [{ Length: > 0 } leaving])
                 {
-                    repair.Leaving = leaving;
+                    repair.LeavingNodeId = leaving;
                 }
 
                 var pass = HttpMethods.IsPost(context.Request.Method) ? repair.RequestPass() : repair.CompletedPass;
@@ -56,7 +56,7 @@ internal sealed class BlobEndpoints(LocalObjectStorage local, BlobReceiver arriv
         switch (context.Request.Method)
         {
             case "PUT":
-                if (!await arriving.WriteAsync(id, context.Request.Body, blob.Length, cancellationToken))
+                if (!await receiver.WriteAsync(id, context.Request.Body, blob.Length, cancellationToken))
                 {
                     // Drain the body. The sender could mistake an early response for a broken connection.
                     await context.Request.Body.CopyToAsync(Stream.Null, cancellationToken);

@@ -14,21 +14,21 @@ internal sealed class BlobHandover(BlobRepair repair)
     /// the removal was first requested.
     /// </summary>
     /// <exception cref="ClusterChangeException">A remaining node is unreachable.</exception>
-    public async Task<ImmutableArray<string>> FindIncompleteAsync(ClusterPeer leaving, ImmutableArray<PeerClient> staying, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<string>> FindIncompleteAsync(ClusterPeer leaving, ImmutableArray<PeerClient> remainingPeers, CancellationToken cancellationToken)
     {
         try
         {
             if (_leaving is not { } known || known.Peer != leaving)
             {
                 var passes = ImmutableDictionary.CreateBuilder<PeerClient, long>();
-                foreach (var peer in staying)
+                foreach (var peer in remainingPeers)
                 {
                     passes[peer] = await peer.RequestRepairAsync(leaving.Id, cancellationToken);
                 }
 
                 known = (leaving, passes.ToImmutable());
                 _leaving = known;
-                repair.Leaving = leaving.Id;
+                repair.LeavingNodeId = leaving.Id;
                 _ownPass = repair.RequestPass();
             }
 
@@ -38,7 +38,7 @@ internal sealed class BlobHandover(BlobRepair repair)
                 incomplete.Add("this machine");
             }
 
-            foreach (var peer in staying)
+            foreach (var peer in remainingPeers)
             {
                 if (!known.Passes.TryGetValue(peer, out var pass) || await peer.GetCompletedPassAsync(cancellationToken) < pass)
                 {
@@ -60,5 +60,5 @@ internal sealed class BlobHandover(BlobRepair repair)
     }
 
     /// <summary>Resets the handover after a membership change.</summary>
-    public void End() => (repair.Leaving, _leaving) = ("", null);
+    public void End() => (repair.LeavingNodeId, _leaving) = ("", null);
 }

@@ -24,15 +24,15 @@ internal static class BlobPlacement
         }
 
         var ranked = nodes.OrderByDescending(node => Score(id, peerOf(node).Id)).ToList();
-        for (var place = 1; place < ReplicaCount && place < ranked.Count - 1; place++)
+        for (var slot = 1; slot < ReplicaCount && slot < ranked.Count - 1; slot++)
         {
             // Pick the first node in a zone that has no replica yet. The top-ranked node is the same even if nodes disagree about zones.
-            var taken = ranked.Take(place).Select(node => peerOf(node).Zone).ToHashSet(StringComparer.Ordinal);
-            if (ranked.FindIndex(place, node => peerOf(node).Zone is not { } zone || !taken.Contains(zone)) is > 0 and var next)
+            var taken = ranked.Take(slot).Select(node => peerOf(node).Zone).ToHashSet(StringComparer.Ordinal);
+            if (ranked.FindIndex(slot, node => peerOf(node).Zone is not { } zone || !taken.Contains(zone)) is > 0 and var next)
             {
                 var chosen = ranked[next];
                 ranked.RemoveAt(next);
-                ranked.Insert(place, chosen);
+                ranked.Insert(slot, chosen);
             }
         }
 

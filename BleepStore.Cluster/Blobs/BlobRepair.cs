@@ -11,39 +11,39 @@ namespace BleepStore.Cluster.Blobs;
 
 /// <summary>Fetches missing replicas from peers and deletes surplus ones. Repair passes are numbered so that callers can wait for one to complete.</summary>
 #pragma warning disable CA1001 // The semaphore allocates no wait handle, and disposing it would leave waiters blocked forever.
-internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, BlobReceiver arriving, Func<ImmutableArray<PeerClient>> findPeers, Action<string> logMessage)
+internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, BlobReceiver receiver, Func<ImmutableArray<PeerClient>> findPeers, Action<string> logMessage)
 #pragma warning restore CA1001
 {
     private const int MaxConcurrentPulls = 8;
 
     // Passes repeat while a node is unavailable, and their cost grows with the store. Wait this multiple of a pass's duration before retrying.
-    private const int ShareOfTime = 10;
+    private const int RetryDelayFactor = 10;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan PauseWhereAllIsThere = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RecheckDelay = TimeSpan.FromMinutes(1);
 
-    private readonly SemaphoreSlim _wanted = new(1);
-    private long _asked;
-    private long _done;
+    private readonly SemaphoreSlim _passSignal = new(1);
+    private long _requestedPass;
+    private long _completedPass;
 
     /// <summary>
     /// The number of the last pass that left no replicas to fetch. A pass covers all blobs that existed when the pass was requested.
     /// </summary>
-    public long CompletedPass => Interlocked.Read(ref _done);
+    public long CompletedPass => Interlocked.Read(ref _completedPass);
 
     /// <summary>The number of referenced blobs that every node reported as absent in the last pass.</summary>
     public int LostBlobs { get; private set; }
 
     /// <summary>The ID of a node being removed, whose replicas move to the remaining nodes, or an empty string.</summary>
-    public string Leaving { get; set; } = "";
+    public string LeavingNodeId { get; set; } = "";
 
     /// <summary>Requests a repair pass and returns its number.</summary>
     public long RequestPass()
     {
-        var pass = Interlocked.Increment(ref _asked);
-        if (_wanted.CurrentCount == 0)
+        var pass = Interlocked.Increment(ref _requestedPass);
+        if (_passSignal.CurrentCount == 0)
         {
-            _wanted.Release();
+            _passSignal.Release();
         }
 
         return pass;
@@ -53,12 +53,12 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
     public async Task RunAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
         var lastLogged = "";
-        var untilNext = Timeout.InfiniteTimeSpan;
+        var delay = Timeout.InfiniteTimeSpan;
         while (!cancellationToken.IsCancellationRequested)
         {
-            await _wanted.WaitAsync(untilNext, cancellationToken);
-            var (pass, began) = (Interlocked.Read(ref _asked), Stopwatch.GetTimestamp());
-            var (trouble, hasExtra) = ("", false);
+            await _passSignal.WaitAsync(delay, cancellationToken);
+            var (pass, startedAt) = (Interlocked.Read(ref _requestedPass), Stopwatch.GetTimestamp());
+            var (error, hasExtra) = ("", false);
             try
             {
                 var (pulled, missing, extra) = await RunPassAsync(metadata, cancellationToken);
@@ -70,27 +70,27 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
 
                 if (missing > 0)
                 {
-                    trouble = $"{missing} blobs were not found on any reachable node";
+                    error = $"{missing} blobs were not found on any reachable node";
                 }
                 else
                 {
-                    Interlocked.Exchange(ref _done, pass);
+                    Interlocked.Exchange(ref _completedPass, pass);
                 }
             }
             catch (IOException e)
             {
-                trouble = e.Message;
+                error = e.Message;
             }
 
-            if (trouble.Length > 0 && trouble != lastLogged)
+            if (error.Length > 0 && error != lastLogged)
             {
-                logMessage($"Blob repair is incomplete and will be retried: {trouble}");
+                logMessage($"Blob repair is incomplete and will be retried: {error}");
             }
 
-            lastLogged = trouble;
-            var took = Stopwatch.GetElapsedTime(began);
-            untilNext = trouble.Length > 0 ? Pause + (took * ShareOfTime) : hasExtra || LostBlobs > 0 ? PauseWhereAllIsThere + (took * ShareOfTime) : Timeout.InfiniteTimeSpan;
-            await Task.Delay(took, cancellationToken);
+            lastLogged = error;
+            var elapsed = Stopwatch.GetElapsedTime(startedAt);
+            delay = error.Length > 0 ? RetryDelay + (elapsed * RetryDelayFactor) : hasExtra || LostBlobs > 0 ? RecheckDelay + (elapsed * RetryDelayFactor) : Timeout.InfiniteTimeSpan;
+            await Task.Delay(elapsed, cancellationToken);
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
         var (pulled, missing, extra, lost) = (0, 0, 0, 0);
         var garbage = new GarbageIndex(metadata);
         UInt128? after = null;
-        ImmutableArray<ClusterPeer> nodes = [self, .. findPeers().Select(peer => peer.Peer).Where(peer => peer.Id != Leaving)];
+        ImmutableArray<ClusterPeer> nodes = [self, .. findPeers().Select(peer => peer.Peer).Where(peer => peer.Id != LeavingNodeId)];
         while (await metadata.ListBlobOwnersAsync(after, limit: 1000, cancellationToken) is { IsEmpty: false } owners)
         {
             var absent = new ConcurrentBag<BlobOwner>();
@@ -159,7 +159,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
     /// <summary>Deletes a surplus replica once all assigned nodes have the blob. Returns false if that cannot be confirmed.</summary>
     private async Task<bool> TryDropAsync(BlobId id, CancellationToken cancellationToken)
     {
-        if (Leaving.Length > 0)
+        if (LeavingNodeId.Length > 0)
         {
             // Keep surplus replicas while a node is being removed. Another pass runs after the node is removed.
             return true;
@@ -168,8 +168,8 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
         try
         {
             // The blob is not assigned to this node, so ranking only the peers gives the same placement.
-            var places = BlobPlacement.Rank(id, findPeers(), static peer => peer.Peer)[..BlobPlacement.ReplicaCount];
-            var lengths = await Task.WhenAll(places.Select(peer => peer.FindLengthAsync(id, cancellationToken)));
+            var assignedPeers = BlobPlacement.Rank(id, findPeers(), static peer => peer.Peer)[..BlobPlacement.ReplicaCount];
+            var lengths = await Task.WhenAll(assignedPeers.Select(peer => peer.FindLengthAsync(id, cancellationToken)));
             if (!lengths.All(length => length is not null))
             {
                 return false;
@@ -204,7 +204,7 @@ internal sealed class BlobRepair(ClusterPeer self, LocalObjectStorage local, Blo
                 {
                     await using (content)
                     {
-                        return await arriving.WriteAsync(id, content, length, cancellationToken);
+                        return await receiver.WriteAsync(id, content, length, cancellationToken);
                     }
                 }
             }

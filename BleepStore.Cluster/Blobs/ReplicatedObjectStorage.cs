@@ -35,9 +35,9 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The storage disposes it.")]
     private ReplicatedObjectStorage(
-        ClusterPeer self, LocalObjectStorage local, BlobReceiver arriving, PeerServer server, Func<ClusterPeer, PeerClient> connect, TimeProvider time, Action<string> logMessage)
+        ClusterPeer self, LocalObjectStorage local, BlobReceiver receiver, PeerServer server, Func<ClusterPeer, PeerClient> connect, TimeProvider time, Action<string> logMessage)
     {
-        (_self, _local, _server, _connect, Repair) = (self, local, server, connect, new BlobRepair(self, local, arriving, () => _peers, logMessage));
+        (_self, _local, _server, _connect, Repair) = (self, local, server, connect, new BlobRepair(self, local, receiver, () => _peers, logMessage));
         (_handover, _reads, _writes) = (new BlobHandover(Repair), new RowStoreRetryPolicy(time, RetryTimeout), new RowStoreRetryPolicy(time, RetryTimeout));
     }
 
@@ -56,10 +56,10 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     public static ReplicatedObjectStorage Start(
         ClusterSettings settings, ClusterCertificates certificates, LocalObjectStorage local, PeerServer server, TimeProvider time, Action<string> logMessage)
     {
-        var arriving = new BlobReceiver(local);
-        var storage = new ReplicatedObjectStorage(settings.Self, local, arriving, server, peer => new PeerClient(peer, certificates, time), time, logMessage);
+        var receiver = new BlobReceiver(local);
+        var storage = new ReplicatedObjectStorage(settings.Self, local, receiver, server, peer => new PeerClient(peer, certificates, time), time, logMessage);
         storage.SetPeers(PeerRegistry.GetPeers(settings));
-        server.MapBlobs(new BlobEndpoints(local, arriving, storage.Repair).HandleAsync);
+        server.MapBlobs(new BlobEndpoints(local, receiver, storage.Repair).HandleAsync);
         return storage;
     }
 
@@ -153,12 +153,12 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     {
         // Peers that failed recently are tried last.
         HttpRequestException? fault = null;
-        var unsure = BlobPlacement.Rank(blob.Id, _peers, static peer => peer.Peer);
+        var candidates = BlobPlacement.Rank(blob.Id, _peers, static peer => peer.Peer);
         foreach (var ignoreCooldown in new[] { false, true })
         {
-            var asked = unsure;
-            unsure = [];
-            foreach (var peer in asked)
+            var queried = candidates;
+            candidates = [];
+            foreach (var peer in queried)
             {
                 try
                 {
@@ -180,12 +180,12 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
                 catch (HttpRequestException e)
                 {
                     fault = e;
-                    unsure = unsure.Add(peer);
+                    candidates = candidates.Add(peer);
                 }
             }
         }
 
-        return unsure.IsEmpty ? null : throw new StorageUnavailableException($"Blob {blob.Id} was not found on any reachable node: {fault!.Message}", innerException: fault);
+        return candidates.IsEmpty ? null : throw new StorageUnavailableException($"Blob {blob.Id} was not found on any reachable node: {fault!.Message}", innerException: fault);
     }
 
     /// <inheritdoc/>
@@ -279,14 +279,14 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     {
         // Null represents this node.
         var ranked = BlobPlacement.Rank(blob.Id, [null, .. _peers], peer => peer?.Peer ?? _self);
-        var places = ranked[..Math.Min(BlobPlacement.ReplicaCount, ranked.Length)].OfType<PeerClient>().Select(peer => CopyToAsync(peer, blob)).ToArray();
-        var (spare, asked) = (ranked.Skip(BlobPlacement.ReplicaCount).OfType<PeerClient>().ToArray(), 0);
-        var (attempt, replicas) = (_writes.Begin(), places.ToList());
+        var assignedPeers = ranked[..Math.Min(BlobPlacement.ReplicaCount, ranked.Length)].OfType<PeerClient>().Select(peer => CopyToAsync(peer, blob)).ToArray();
+        var (spare, queried) = (ranked.Skip(BlobPlacement.ReplicaCount).OfType<PeerClient>().ToArray(), 0);
+        var (attempt, replicas) = (_writes.Begin(), assignedPeers.ToList());
         for (var isSafe = ranked.Length == 1; !isSafe;)
         {
-            if (replicas.Count == 0 && asked < spare.Length)
+            if (replicas.Count == 0 && queried < spare.Length)
             {
-                replicas.Add(CopyToAsync(spare[asked++], blob));
+                replicas.Add(CopyToAsync(spare[queried++], blob));
             }
             else if (replicas.Count == 0)
             {
@@ -302,9 +302,9 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
 
         attempt.Succeed();
 
-        if (places.Length == BlobPlacement.ReplicaCount)
+        if (assignedPeers.Length == BlobPlacement.ReplicaCount)
         {
-            _ = DropAsync(blob, places);
+            _ = DropAsync(blob, assignedPeers);
         }
     }
 
@@ -322,7 +322,7 @@ internal sealed class ReplicatedObjectStorage : IObjectStorage
     /// <summary>Deletes the local replica once three other nodes have the blob.</summary>
     private async Task DropAsync(StoredBlob blob, Task<bool>[] replicas)
     {
-        if ((await Task.WhenAll(replicas)).All(isThere => isThere))
+        if ((await Task.WhenAll(replicas)).All(isStored => isStored))
         {
             try
             {

@@ -14,7 +14,7 @@ internal sealed class CommitBuffer
     private readonly TimeProvider _time;
     private readonly Lock _gate = new();
     private Dictionary<RowKey, ReadOnlyMemory<byte>?> _changes = [];
-    private Dictionary<RowKey, ReadOnlyMemory<byte>?>? _beingWritten;
+    private Dictionary<RowKey, ReadOnlyMemory<byte>?>? _flushing;
     private TaskCompletionSource _signal = NewSignal();
     private ReplicaPosition _taken;
     private ReplicaPosition _latest;
@@ -23,7 +23,7 @@ internal sealed class CommitBuffer
     private long _requestedPosition;
 
     /// <summary>Creates an empty buffer that continues from the replica's current position.</summary>
-    public CommitBuffer(ReplicaPosition place, TimeProvider time) => (_taken, _latest, _time) = (place, place, time);
+    public CommitBuffer(ReplicaPosition initialPosition, TimeProvider time) => (_taken, _latest, _time) = (initialPosition, initialPosition, time);
 
     /// <summary>The position of the last commit received.</summary>
     public long Position => Latest.Position;
@@ -57,7 +57,7 @@ internal sealed class CommitBuffer
     {
         lock (_gate)
         {
-            var isBuffered = _changes.TryGetValue(key, out var value) || _beingWritten?.TryGetValue(key, out value) == true;
+            var isBuffered = _changes.TryGetValue(key, out var value) || _flushing?.TryGetValue(key, out value) == true;
             row = new FoundRow(value);
             return isBuffered;
         }
@@ -105,7 +105,7 @@ internal sealed class CommitBuffer
     {
         lock (_gate)
         {
-            var taken = _beingWritten = _changes;
+            var taken = _flushing = _changes;
             (_changes, _taken, _bytes) = (new(taken.Count), _latest, 0);
             return (taken, _latest);
         }
@@ -116,7 +116,7 @@ internal sealed class CommitBuffer
     {
         lock (_gate)
         {
-            _beingWritten = null;
+            _flushing = null;
         }
     }
 

@@ -215,16 +215,16 @@ internal sealed class MetadataReplica : IAsyncDisposable
         var reason = _isCorrupt ? "This node's metadata is corrupt"
             : _file!.Applied.Number > 0 ? "This node's metadata is older than the retained cluster log"
             : "This node has no metadata yet";
-        string arrived;
+        string snapshotPath;
         await using (var rows = await _peers.OpenSnapshotAsync(_isCorrupt ? 0 : _file!.Applied.Position, cancellationToken) ?? await _log.OpenLegacyRowsAsync(cancellationToken)
             ?? throw new IOException($"{reason}, and no reachable node has a newer replica. Start the other nodes."))
         {
             _logMessage($"{reason}; copying a snapshot from another node.");
-            arrived = await _directory.ReceiveAsync(rows, cancellationToken);
+            snapshotPath = await _directory.ReceiveAsync(rows, cancellationToken);
         }
 
         await CloseAsync();
-        _directory.Install(arrived);
+        _directory.Install(snapshotPath);
         _file = ReplicaFile.Open(_directory.Latest!, MarkCorrupt);
     }
 

@@ -47,9 +47,9 @@ internal sealed class PeerReplicas : IPeerReplicas, IDisposable
         var since = _time.GetTimestamp();
         while (true)
         {
-            var staying = _peers.Where(peer => peer.Client.Peer != leaving).ToArray();
-            var synced = await Task.WhenAll(staying.Select(peer => FindAsync(peer, cancellationToken)));
-            ImmutableArray<string> behind = [.. staying.Zip(synced).Where(pair => (pair.Second?.Synced ?? 0) < position).Select(pair => pair.First.Client.Peer.Id)];
+            var remainingPeers = _peers.Where(peer => peer.Client.Peer != leaving).ToArray();
+            var synced = await Task.WhenAll(remainingPeers.Select(peer => FindAsync(peer, cancellationToken)));
+            ImmutableArray<string> behind = [.. remainingPeers.Zip(synced).Where(pair => (pair.Second?.Synced ?? 0) < position).Select(pair => pair.First.Client.Peer.Id)];
             if (behind.IsEmpty || _time.GetElapsedTime(since) > CatchUpTimeout)
             {
                 return behind;

@@ -57,16 +57,16 @@ internal sealed class ReplicaDirectory(string path)
     /// <summary>Writes a snapshot transfer to a temporary file and returns its path.</summary>
     public async Task<string> ReceiveAsync(SnapshotTransfer rows, CancellationToken cancellationToken)
     {
-        var arriving = Path.Join(path, "arriving");
-        await ReplicaFile.CreateAsync(arriving, rows, cancellationToken);
-        return arriving;
+        var temporaryPath = Path.Join(path, "arriving");
+        await ReplicaFile.CreateAsync(temporaryPath, rows, cancellationToken);
+        return temporaryPath;
     }
 
     /// <summary>Makes a received file current and deletes the previous files, which must be closed.</summary>
-    public void Install(string arrived)
+    public void Install(string snapshotPath)
     {
         var former = FindNumbers().ToArray();
-        File.Move(arrived, PathOf(former.FirstOrDefault() + 1));
+        File.Move(snapshotPath, PathOf(former.FirstOrDefault() + 1));
         FileCalls.SyncDirectory(path);
         foreach (var number in former)
         {

@@ -101,7 +101,7 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
 
         return FindHead();
 
-        HeadRow? FindHead() => _commits?.Latest is { } place && place.Position > position ? new HeadRow(place.Position, place.Head) : null;
+        HeadRow? FindHead() => _commits?.Latest is { } latest && latest.Position > position ? new HeadRow(latest.Position, latest.Head) : null;
     }
 
     /// <summary>Returns the file if it contains a commit after the given log position, otherwise null.</summary>

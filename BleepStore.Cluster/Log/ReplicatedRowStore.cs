@@ -40,7 +40,7 @@ internal sealed class ReplicatedRowStore : IRowStore
     public bool HasLongLivedSnapshots => true;
 
     /// <inheritdoc/>
-    public bool TellsOfCommits => true;
+    public bool HasCommitNotifications => true;
 
     /// <inheritdoc/>
     /// <remarks>Includes every commit made by this process.</remarks>
@@ -57,7 +57,7 @@ internal sealed class ReplicatedRowStore : IRowStore
     public static ReplicatedRowStore Open(ICommitLog log, IPeerReplicas others, string directory, int? maxCommits, TimeProvider time, Action<string> logMessage)
     {
         var replica = MetadataReplica.Start(log, others, directory, isServer: maxCommits is not null, time, logMessage);
-        return new ReplicatedRowStore(log, replica, maxCommits is { } most ? LogCompactor.Start(log, replica, others, most, time) : null);
+        return new ReplicatedRowStore(log, replica, maxCommits is { } limit ? LogCompactor.Start(log, replica, others, limit, time) : null);
     }
 
     /// <inheritdoc/>

@@ -5,7 +5,7 @@ namespace BleepStore.Events.Kafka;
 /// <summary>Defines the sink settings for Apache Kafka and compatible brokers.</summary>
 internal static class KafkaKind
 {
-    private const string NotInNative = "The native build of BleepStore does not support Kafka. Use the .NET build or a different broker.";
+    private const string NativeUnsupportedMessage = "The native build of BleepStore does not support Kafka. Use the .NET build or a different broker.";
 
     public static readonly SinkKind Kind = new(
         "kafka",
@@ -20,12 +20,12 @@ internal static class KafkaKind
         ],
         Create)
     {
-        Missing = RuntimeFeature.IsDynamicCodeSupported ? null : NotInNative,
+        Missing = RuntimeFeature.IsDynamicCodeSupported ? null : NativeUnsupportedMessage,
     };
 
     // The Kafka client uses reflection and needs a separate native library. This feature check lets Native AOT trim the client from the
     // build.
     private static KafkaSink Create(SinkSettings settings) => RuntimeFeature.IsDynamicCodeSupported
         ? new KafkaSink(settings)
-        : throw new NotSupportedException(NotInNative);
+        : throw new NotSupportedException(NativeUnsupportedMessage);
 }

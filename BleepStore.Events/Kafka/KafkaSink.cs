@@ -75,7 +75,7 @@ internal sealed class KafkaSink : IEventSink
 
     private static void ConfigureSecurity(ProducerConfig config, SinkSettings settings)
     {
-        var hasTls = settings.IsOn("tls");
+        var hasTls = settings.IsEnabled("tls");
         if (settings["username"] is { } username)
         {
             config.SecurityProtocol = hasTls ? SecurityProtocol.SaslSsl : SecurityProtocol.SaslPlaintext;

@@ -23,7 +23,7 @@ internal sealed class WebhookSink : IEventSink
         _authorization = settings["authorization"];
         _secret = settings["secret"] is { } text && WebhookSignature.TryParseSecret(text, out var secret) ? secret : [];
 #pragma warning disable CA2000 // The client takes ownership of the handler.
-        _client = new HttpClient(CreateHandler(settings["proxy"], settings.IsOn("allow_private"))) { Timeout = SinkConventions.ConfirmationTimeout };
+        _client = new HttpClient(CreateHandler(settings["proxy"], settings.IsEnabled("allow_private"))) { Timeout = SinkConventions.ConfirmationTimeout };
 #pragma warning restore CA2000
     }
 

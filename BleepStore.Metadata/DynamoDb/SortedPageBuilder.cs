@@ -42,8 +42,8 @@ internal sealed class SortedPageBuilder(byte[] partition, RowKey from, RowKey to
         return new RowPage([.. _rows.Take(limit)], hasMore || _rows.Count > limit || _samePrefix.Count > 0);
     }
 
-    private static bool HaveSamePrefix(RowKey one, RowKey other)
-        => DynamoKeys.SortOf(one).Take(DynamoKeys.TruncatedLength).SequenceEqual(DynamoKeys.SortOf(other).Take(DynamoKeys.TruncatedLength));
+    private static bool HaveSamePrefix(RowKey first, RowKey other)
+        => DynamoKeys.SortOf(first).Take(DynamoKeys.TruncatedLength).SequenceEqual(DynamoKeys.SortOf(other).Take(DynamoKeys.TruncatedLength));
 
     private void Release()
     {

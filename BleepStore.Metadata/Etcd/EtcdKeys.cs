@@ -6,13 +6,13 @@ namespace BleepStore.Metadata.Etcd;
 /// <summary>Maps row keys to etcd keys under a store's prefix.</summary>
 internal sealed class EtcdKeys(string prefix)
 {
-    private const string RowsBegin = "rows/";
+    private const string RowsPrefix = "rows/";
 
-    private readonly byte[] _rows = [.. ByteString.CopyFromUtf8(prefix + RowsBegin)];
+    private readonly byte[] _rows = [.. ByteString.CopyFromUtf8(prefix + RowsPrefix)];
 
     public ByteString Head { get; } = ByteString.CopyFromUtf8(prefix + "head");
 
-    public ByteString FirstRow { get; } = ByteString.CopyFromUtf8(prefix + RowsBegin);
+    public ByteString FirstRow { get; } = ByteString.CopyFromUtf8(prefix + RowsPrefix);
 
     /// <summary>The exclusive upper bound of all row keys.</summary>
     public ByteString EndOfRows { get; } = ByteString.CopyFromUtf8(prefix + "rows0");

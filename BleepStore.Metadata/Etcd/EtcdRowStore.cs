@@ -139,8 +139,8 @@ internal sealed class EtcdRowStore : IRowStore
         {
             var request = new TxnRequest();
             request.Success.AddRange(batch.Select(key => new RequestOp { RequestRange = RangeAt(new RangeRequest { Key = _keys.Of(key) }, revision) }));
-            var answer = await _client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken);
-            found.AddRange(answer.Responses.Select(response => Found(response.ResponseRange)));
+            var txnResponse = await _client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken);
+            found.AddRange(txnResponse.Responses.Select(response => Found(response.ResponseRange)));
         }
 
         return found;

@@ -161,7 +161,7 @@ internal sealed class MemoryTransaction : IMetadataTransaction
     /// <inheritdoc/>
     public void PutCompletedUpload(CompletedUploadRecord completed)
     {
-        ForgetCompletedUpload(completed.UploadId);
+        RemoveCompletedUpload(completed.UploadId);
         _state = _state with
         {
             CompletedUploads = _state.CompletedUploads.With(completed.UploadId, completed),
@@ -175,7 +175,7 @@ internal sealed class MemoryTransaction : IMetadataTransaction
         foreach (var (_, uploadId) in _state.CompletedByTime.From((long.MinValue, ""))
             .TakeWhile(row => row.Key.Number < before.UtcTicks).Take(limit))
         {
-            ForgetCompletedUpload(uploadId);
+            RemoveCompletedUpload(uploadId);
         }
     }
 
@@ -186,7 +186,7 @@ internal sealed class MemoryTransaction : IMetadataTransaction
     public void PutOperation(RememberedOperation operation)
     {
         var id = Convert.ToHexString(operation.Id.Span);
-        ForgetOperation(id);
+        RemoveOperation(id);
         _state = _state with
         {
             Operations = _state.Operations.With(id, operation),
@@ -199,7 +199,7 @@ internal sealed class MemoryTransaction : IMetadataTransaction
     {
         foreach (var (_, id) in _state.OperationsByOrder.From((long.MinValue, "")).TakeWhile(row => row.Key.Number < before).Take(limit))
         {
-            ForgetOperation(id);
+            RemoveOperation(id);
         }
     }
 
@@ -349,7 +349,7 @@ internal sealed class MemoryTransaction : IMetadataTransaction
             Uploads = _state.Uploads.With(new RowKey(upload.BucketId, upload.Key, upload.UploadId), (upload, lastActivity.UtcTicks)),
         };
 
-    private void ForgetCompletedUpload(string uploadId)
+    private void RemoveCompletedUpload(string uploadId)
     {
         if (_state.CompletedUploads.Find(uploadId) is { } completed)
         {
@@ -361,7 +361,7 @@ internal sealed class MemoryTransaction : IMetadataTransaction
         }
     }
 
-    private void ForgetOperation(string id)
+    private void RemoveOperation(string id)
     {
         if (_state.Operations.Find(id) is { } operation)
         {

@@ -28,10 +28,10 @@ internal static class InternedStrings
         var hash = new HashCode();
         hash.AddBytes(bytes);
         ref var slot = ref Recent[hash.ToHashCode() & (Slots - 1)];
-        var known = Volatile.Read(ref slot);
-        if (known is not null && Ascii.Equals(bytes, known))
+        var cached = Volatile.Read(ref slot);
+        if (cached is not null && Ascii.Equals(bytes, cached))
         {
-            return known;
+            return cached;
         }
 
         var text = Encoding.UTF8.GetString(bytes);

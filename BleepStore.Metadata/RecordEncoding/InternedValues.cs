@@ -26,10 +26,10 @@ internal sealed class InternedValues<T>(InternedValues<T>.Decoder read)
         var hash = new HashCode();
         hash.AddBytes(bytes);
         ref var slot = ref _recent[hash.ToHashCode() & (Slots - 1)];
-        var known = Volatile.Read(ref slot);
-        if (known is not null && bytes.SequenceEqual(known.Bytes))
+        var cached = Volatile.Read(ref slot);
+        if (cached is not null && bytes.SequenceEqual(cached.Bytes))
         {
-            return known.Value;
+            return cached.Value;
         }
 
         var value = read(message.Message());

@@ -120,11 +120,11 @@ internal sealed class SqliteCommitter
                 continue;
             }
 
-            RunAlone(pending);
+            RunIndividually(pending);
         }
     }
 
-    private void RunAlone(PendingCommand pending)
+    private void RunIndividually(PendingCommand pending)
     {
         if (_reserve.IsMissing && !pending.FreesSpace)
         {
@@ -267,11 +267,11 @@ internal sealed class SqliteCommitter
         }
     }
 
-    private void FailPermanently(string what, Exception error)
+    private void FailPermanently(string reason, Exception error)
     {
         _failure = error;
         _queue.Close(Unavailable(error, outcomeUnknown: false));
-        _fatal($"{what} ({error.Message})");
+        _fatal($"{reason} ({error.Message})");
     }
 
     private static MetadataUnavailableException Unavailable(Exception error, bool outcomeUnknown)

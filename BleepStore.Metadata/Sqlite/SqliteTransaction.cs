@@ -28,9 +28,9 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     private bool _commandWrote;
     private bool _batchWrote;
 
-    public SqliteTransaction(SqliteDatabase database, RowCaches known)
+    public SqliteTransaction(SqliteDatabase database, RowCaches caches)
     {
-        _caches = known;
+        _caches = caches;
         _database = database;
         _queries = new SqliteQueries(database);
         _rows = new SqliteRows(database);
@@ -124,9 +124,9 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     /// <inheritdoc/>
     public BucketRecord? FindBucket(string name)
     {
-        if (_buckets.TryGetValue(name, out var known))
+        if (_buckets.TryGetValue(name, out var caches))
         {
-            return known;
+            return caches;
         }
 
         var bucket = _queries.FindBucket(name);

@@ -52,9 +52,9 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
         }
     }
 
-    private static long PartSizeOf(int maximumParts, long? announced)
+    private static long PartSizeOf(int maximumParts, long? expectedLength)
     {
-        var minimum = FrameLayout.StoredLength(announced ?? 0) / maximumParts;
+        var minimum = FrameLayout.StoredLength(expectedLength ?? 0) / maximumParts;
         return Math.Max(DefaultPartSize, (minimum / FrameLayout.FrameSize + 1) * FrameLayout.FrameSize);
     }
 

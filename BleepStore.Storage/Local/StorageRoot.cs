@@ -171,8 +171,8 @@ public sealed class StorageRoot : IDisposable
         var names = new List<string>();
         foreach (var entry in FileSystem.List(Path))
         {
-            bool isOurs = entry.Name.Length == 2 || entry.Name is TemporaryDirectory or MultipartDirectory or PackDirectory;
-            if (isOurs && entry.Kind == FileKind.Other)
+            bool isStoreDirectory = entry.Name.Length == 2 || entry.Name is TemporaryDirectory or MultipartDirectory or PackDirectory;
+            if (isStoreDirectory && entry.Kind == FileKind.Other)
             {
                 string link = System.IO.Path.Join(Path, entry.Name);
                 throw new InvalidDataException($"{link} is a symbolic link; only the root itself may be one.");

@@ -21,8 +21,8 @@ internal sealed class SqliteFrameStream(SqliteBlobProvider provider, long number
         }
 
         var within = (int)(_position % FrameLayout.FrameSize);
-        var place = (number << SqliteBlobProvider.FrameBits) + (_position / FrameLayout.FrameSize);
-        var read = provider.Read(reader => reader.Cached("SELECT bytes FROM frames WHERE place = ?").Bind(place).First(row =>
+        var frameKey = (number << SqliteBlobProvider.FrameBits) + (_position / FrameLayout.FrameSize);
+        var read = provider.Read(reader => reader.Cached("SELECT bytes FROM frames WHERE place = ?").Bind(frameKey).First(row =>
         {
             var frame = row.Bytes(0)[within..];
             frame = frame[..Math.Min(frame.Length, count)];

@@ -92,7 +92,7 @@ public sealed class CredentialChangeTests : IDisposable
 
             // Earlier releases issued tokens without a fingerprint.
             var tokens = server.Services.GetRequiredService<SessionTokens>();
-            sessions.Add(sessions[0] with { Token = tokens.Seal(tokens.TryOpen(sessions[0].Token)! with { ParentFingerprint = null }) });
+            sessions.Add(sessions[0] with { Token = tokens.Encrypt(tokens.TryOpen(sessions[0].Token)! with { ParentFingerprint = null }) });
         }
 
         foreach (var (secret, status) in new[] { ("old-secret", 200), ("new-secret", 403), ("old-secret", 403) })

@@ -116,7 +116,7 @@ public sealed class RootKeyRotationTests : IDisposable
         key.RotateTo(RootKey.Generate());
 
         key.Id.ShouldNotBe(oldId);
-        key.FormerIds.ShouldBe([oldId]);
+        key.PreviousIds.ShouldBe([oldId]);
         key.IsWrappedByCurrentKey(old).ShouldBeFalse();
         key.IsWrappedByCurrentKey(key.Wrap("secret"u8, "context")).ShouldBeTrue();
         Encoding.UTF8.GetString(key.Unwrap(old, "context")).ShouldBe("secret");

@@ -16,12 +16,12 @@ public sealed class BackupRunnerTests : BackupTest
     {
         await PutAsync("a", 20_000);
         await PutAsync("small", 10);
-        (await BackUpAsync()).Tally().BytesRead.ShouldBe(20_000);
+        (await BackUpAsync()).GetTotals().BytesRead.ShouldBe(20_000);
         await PutAsync("b", 30_000);
         var second = await BackUpAsync();
-        second.Tally().BytesRead.ShouldBe(30_000);
-        second.Tally().Blobs.ShouldBe(1);
-        (await BackUpAsync()).Tally().BytesRead.ShouldBe(0);
+        second.GetTotals().BytesRead.ShouldBe(30_000);
+        second.GetTotals().Blobs.ShouldBe(1);
+        (await BackUpAsync()).GetTotals().BytesRead.ShouldBe(0);
         await VerifyAsync(snapshots: 3);
     }
 
@@ -117,7 +117,7 @@ public sealed class BackupRunnerTests : BackupTest
         pack[100] ^= 1;
         var found = await ReadAllAsync(mayRepair: true);
         found.Findings().ShouldHaveSingleItem().Location.ShouldBe(new ObjectLocation(Bucket, "a", "null"));
-        (await BackUpAsync(findings: 1)).Tally().BytesRead.ShouldBe(20_000);
+        (await BackUpAsync(findings: 1)).GetTotals().BytesRead.ShouldBe(20_000);
         (await ReadAllAsync(mayRepair: false)).Findings().ShouldBeEmpty();
     }
 
@@ -147,7 +147,7 @@ public sealed class BackupRunnerTests : BackupTest
         var run = new CheckRun("verify", TimeProvider.System.GetUtcNow());
         await new BackupVerification(new BackupRepository(target)).RunAsync(mayRepair: false, run, Token);
         run.Findings().ShouldBeEmpty();
-        run.Tally().Blobs.ShouldBe(1);
+        run.GetTotals().Blobs.ShouldBe(1);
     }
 
     private async Task CollectAsync()

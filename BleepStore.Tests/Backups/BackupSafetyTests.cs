@@ -80,8 +80,8 @@ public sealed class BackupSafetyTests : BackupTest
         await PutAsync("a");
         await BackUpAsync();
         await CorruptAsync(FilesIn(folder).Single(), fault);
-        (await ReadAllAsync(mayRepair: false)).Tally().Damaged.ShouldBePositive();
-        (await BackUpAsync(findings: 1)).Tally().Repaired.ShouldBe(1);
+        (await ReadAllAsync(mayRepair: false)).GetTotals().Damaged.ShouldBePositive();
+        (await BackUpAsync(findings: 1)).GetTotals().Repaired.ShouldBe(1);
         await VerifyAsync(snapshots: 2);
     }
 
@@ -280,7 +280,7 @@ public sealed class BackupSafetyTests : BackupTest
         await Blobs.WriteAsync(new BlobAddress(Bucket, "a", new BlobId(record.Segments[0].BlobId)), content, content.Length, Token);
         await Store.ExecuteAsync(new ReplaceRecord(bucketId, record with { ETag = new string('0', 32) }) { Time = record.LastModified }, Token);
 
-        (await BackUpAsync()).Tally().BytesRead.ShouldBe(20_000);
+        (await BackUpAsync()).GetTotals().BytesRead.ShouldBe(20_000);
         await VerifyAsync(snapshots: 2);
     }
 
@@ -298,7 +298,7 @@ public sealed class BackupSafetyTests : BackupTest
         await Repository.WriteManifestAsync(await Repository.ReadManifestsAsync(Token).SingleAsync(Token) with { Format = 1, Source = null }, Token);
 
         (await ReadAllAsync(mayRepair: false)).Findings().Length.ShouldBe(findings);
-        (await BackUpAsync(new BackupSettings(Keep: 1))).Tally().BytesRead.ShouldBe(20_000);
+        (await BackUpAsync(new BackupSettings(Keep: 1))).GetTotals().BytesRead.ShouldBe(20_000);
         await VerifyAsync(snapshots: 1);
     }
 

@@ -48,7 +48,7 @@ public sealed class SessionTokensTests
         var tokens = new SessionTokens(_rootKey);
         foreach (var grant in (SessionGrant[])[OfRole, OfRoot, OfRole with { Session = OfRole.Session with { Policies = [] } }])
         {
-            var opened = tokens.TryOpen(tokens.Seal(grant)).ShouldNotBeNull();
+            var opened = tokens.TryOpen(tokens.Encrypt(grant)).ShouldNotBeNull();
             opened.Session.Tags.ShouldBe(grant.Session.Tags);
             opened.Session.Policies.HasValue.ShouldBe(grant.Session.Policies.HasValue);
             (opened.Session.Policies ?? []).ShouldBe(grant.Session.Policies ?? []);
@@ -61,8 +61,8 @@ public sealed class SessionTokensTests
     public void Every_seal_is_another_and_shows_nothing()
     {
         var tokens = new SessionTokens(_rootKey);
-        var token = tokens.Seal(OfRole);
-        token.ShouldNotBe(tokens.Seal(OfRole));
+        var token = tokens.Encrypt(OfRole);
+        token.ShouldNotBe(tokens.Encrypt(OfRole));
         token.ShouldMatch("^[A-Za-z0-9_-]+$");
         Encoding.Latin1.GetString(Base64Url.DecodeFromChars(token)).ShouldNotContain("reader");
     }
@@ -71,7 +71,7 @@ public sealed class SessionTokensTests
     public void A_token_with_one_character_changed_left_out_or_added_is_none()
     {
         var tokens = new SessionTokens(_rootKey);
-        var token = tokens.Seal(OfRoot);
+        var token = tokens.Encrypt(OfRoot);
         for (var at = 0; at < token.Length; at++)
         {
             tokens.TryOpen(token[..at]).ShouldBeNull();
@@ -92,7 +92,7 @@ public sealed class SessionTokensTests
         var tokens = new SessionTokens(_rootKey);
         for (var size = 0; size < 3; size++)
         {
-            var token = tokens.Seal(OfRoot with { Secret = new string('s', size) });
+            var token = tokens.Encrypt(OfRoot with { Secret = new string('s', size) });
             alphabet.Where(last => tokens.TryOpen(token[..^1] + last) is not null).ShouldBe([token[^1]]);
         }
     }
@@ -100,7 +100,7 @@ public sealed class SessionTokensTests
     [Fact]
     public void What_another_key_or_another_purpose_sealed_is_none()
     {
-        var token = new SessionTokens(_rootKey).Seal(OfRole);
+        var token = new SessionTokens(_rootKey).Encrypt(OfRole);
         new SessionTokens(RootKey.Generate()).TryOpen(token).ShouldBeNull();
         new SessionTokens(_rootKey).TryOpen(token).ShouldNotBeNull();
         new SessionTokens(_rootKey).TryOpen(Base64Url.EncodeToString(_rootKey.Wrap(_rootKey.Unwrap(Base64Url.DecodeFromChars(token), Context), "secret"))).ShouldBeNull();
@@ -124,10 +124,10 @@ public sealed class SessionTokensTests
     public void What_unpacks_to_more_than_a_grant_is_none()
     {
         var tokens = new SessionTokens(_rootKey);
-        var json = Encoding.UTF8.GetString(Inflate(_rootKey.Unwrap(Base64Url.DecodeFromChars(tokens.Seal(OfRoot)), Context)));
+        var json = Encoding.UTF8.GetString(Inflate(_rootKey.Unwrap(Base64Url.DecodeFromChars(tokens.Encrypt(OfRoot)), Context)));
         tokens.TryOpen(Seal(Deflate(json + new string(' ', (64 * 1024) - json.Length)))).ShouldNotBeNull();
         tokens.TryOpen(Seal(Deflate(new string(' ', 64 * 1024) + json))).ShouldBeNull();
-        tokens.TryOpen(tokens.Seal(OfRole with { Session = OfRole.Session with { Policies = [new string('x', 64 * 1024)] } })).ShouldBeNull();
+        tokens.TryOpen(tokens.Encrypt(OfRole with { Session = OfRole.Session with { Policies = [new string('x', 64 * 1024)] } })).ShouldBeNull();
     }
 
     private static byte[] Deflate(string text)

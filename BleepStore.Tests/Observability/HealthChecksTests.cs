@@ -48,7 +48,7 @@ public sealed class HealthChecksTests
     {
         var checks = Checks();
         await checks.CheckAsync(TestContext.Current.CancellationToken);
-        _time.Advance(StoreHealth.Fresh - TimeSpan.FromMilliseconds(1));
+        _time.Advance(StoreHealth.CacheDuration - TimeSpan.FromMilliseconds(1));
         await checks.CheckAsync(TestContext.Current.CancellationToken);
         _asked.ShouldBe(1);
         _time.Advance(TimeSpan.FromMilliseconds(1));
@@ -75,9 +75,9 @@ public sealed class HealthChecksTests
                 (await asked.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken)).ShouldBeTrue();
             }
 
-            _time.Advance(ComponentCheck.Patience);
+            _time.Advance(ComponentCheck.CheckTimeout);
             (await report.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken)).CanServe.ShouldBeFalse();
-            _time.Advance(StoreHealth.Fresh);
+            _time.Advance(StoreHealth.CacheDuration);
         }
 
         _asked.ShouldBe(1);

@@ -27,8 +27,8 @@ public sealed class LongestFirst : ITestCollectionOrderer
     /// <inheritdoc/>
     public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections)
         where TTestCollection : Xunit.Sdk.ITestCollection
-        => [.. testCollections.OrderBy(static collection => PlaceOf(collection.TestCollectionDisplayName)).ThenBy(static collection => collection.UniqueID, StringComparer.Ordinal)];
+        => [.. testCollections.OrderBy(static collection => RankOf(collection.TestCollectionDisplayName)).ThenBy(static collection => collection.UniqueID, StringComparer.Ordinal)];
 
-    private static int PlaceOf(string collection)
-        => Enumerable.Range(0, Long.Length).FirstOrDefault(place => collection.Contains(Long[place], StringComparison.Ordinal), Long.Length);
+    private static int RankOf(string collection)
+        => Enumerable.Range(0, Long.Length).FirstOrDefault(rank => collection.Contains(Long[rank], StringComparison.Ordinal), Long.Length);
 }

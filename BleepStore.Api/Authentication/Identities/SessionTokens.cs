@@ -20,7 +20,7 @@ internal sealed class SessionTokens(RootKey rootKey)
     // Limits decompression. A valid grant is only a few kilobytes.
     private const int MaxBytes = 64 * 1024;
 
-    public string Seal(SessionGrant grant)
+    public string Encrypt(SessionGrant grant)
     {
         using var packed = new MemoryStream();
         using (var deflate = new DeflateStream(packed, CompressionLevel.Fastest, leaveOpen: true))
@@ -34,17 +34,17 @@ internal sealed class SessionTokens(RootKey rootKey)
     /// <summary>Decrypts a token. Returns null if this store did not issue it or it was modified.</summary>
     public SessionGrant? TryOpen(string token)
     {
-        var sealedBytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];
+        var encryptedBytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];
         try
         {
-            if (!Base64Url.TryDecodeFromChars(token, sealedBytes, out var length)
-                || !string.Equals(Base64Url.EncodeToString(sealedBytes.AsSpan(0, length)), token, StringComparison.Ordinal))
+            if (!Base64Url.TryDecodeFromChars(token, encryptedBytes, out var length)
+                || !string.Equals(Base64Url.EncodeToString(encryptedBytes.AsSpan(0, length)), token, StringComparison.Ordinal))
             {
                 // Reject non-canonical Base64 so that each token has exactly one encoding.
                 return null;
             }
 
-            using var packed = new MemoryStream(rootKey.Unwrap(sealedBytes.AsSpan(0, length), Context));
+            using var packed = new MemoryStream(rootKey.Unwrap(encryptedBytes.AsSpan(0, length), Context));
             using var deflate = new DeflateStream(packed, CompressionMode.Decompress);
             var json = new byte[MaxBytes];
             var read = deflate.ReadAtLeast(json, MaxBytes, throwOnEndOfStream: false);

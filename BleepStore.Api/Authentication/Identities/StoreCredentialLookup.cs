@@ -46,7 +46,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
         {
             HasFullAccountAccess = record.IsAccountRoot,
             AccountNumber = AccountNumber.Of(record.AccountId),
-            Arn = user is null ? ArnWithoutRow(record) : IdentityArn.Of(user),
+            Arn = user is null ? GetFallbackArn(record) : IdentityArn.Of(user),
             PrincipalId = user?.Id,
             IdentityId = user?.Id,
             User = record.IsAccountRoot ? null : user?.Name ?? record.PrincipalId,
@@ -121,7 +121,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             User = grant.PrincipalKind == IdentityKind.User ? grant.Principal : null,
             IdentityId = principal?.Id,
             IssuerArn = principal is null || session.Kind == SessionKind.Own ? null : IdentityArn.Of(principal),
-            Tags = [.. session.Tags, .. (principal?.Tags ?? []).Where(tag => !session.Tags.Any(over => over.Key.Equals(tag.Key, StringComparison.OrdinalIgnoreCase)))],
+            Tags = [.. session.Tags, .. (principal?.Tags ?? []).Where(tag => !session.Tags.Any(sessionTag => sessionTag.Key.Equals(tag.Key, StringComparison.OrdinalIgnoreCase)))],
             Session = session,
             SourceKey = parent?.SourceKey,
             HasDefaultSecret = parent is { HasDefaultSecret: true },
@@ -129,7 +129,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
     }
 
     // During an upgrade, a key's user record may not have been created yet.
-    private static string? ArnWithoutRow(CredentialRecord record)
+    private static string? GetFallbackArn(CredentialRecord record)
         => record.IsAccountRoot ? null : IdentityArn.Of(AccountNumber.Of(record.AccountId), IdentityKind.User, "/", record.PrincipalId);
 
     private static void AddToCache<T>(ConcurrentDictionary<string, T> cache, int limit, string key, T value)

@@ -15,7 +15,7 @@ internal enum AuthMechanism
 /// <summary>Detects a request's authentication mechanism.</summary>
 internal static class AuthMechanisms
 {
-    private const string OnlyOne = "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, "
+    private const string MultipleMechanismsMessage = "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, "
         + "Signature query string parameter or the Authorization header should be specified";
 
     /// <summary>Returns the mechanism that the request uses.</summary>
@@ -30,7 +30,7 @@ internal static class AuthMechanisms
 
         if (query != AuthMechanism.None || authorization.Count > 1)
         {
-            throw new S3Exception(S3Errors.Argument("Authorization", authorization.ToString(), OnlyOne));
+            throw new S3Exception(S3Errors.Argument("Authorization", authorization.ToString(), MultipleMechanismsMessage));
         }
 
         // An empty Authorization header is a failed authentication attempt, not an anonymous request.
@@ -74,7 +74,7 @@ internal static class AuthMechanisms
             };
             if (claimed != AuthMechanism.None && found != AuthMechanism.None && claimed != found)
             {
-                throw new S3Exception(S3Errors.Argument("Authorization", "", OnlyOne));
+                throw new S3Exception(S3Errors.Argument("Authorization", "", MultipleMechanismsMessage));
             }
 
             found = claimed == AuthMechanism.None ? found : claimed;

@@ -32,7 +32,7 @@ internal sealed class RootKey
     public string Id => Convert.ToHexStringLower(_keys[0].Id);
 
     /// <summary>The IDs of previous keys, which are used only for unwrapping.</summary>
-    public IEnumerable<string> FormerIds => _keys.Skip(1).Select(key => Convert.ToHexStringLower(key.Id));
+    public IEnumerable<string> PreviousIds => _keys.Skip(1).Select(key => Convert.ToHexStringLower(key.Id));
 
     /// <summary>Generates a cryptographically random key.</summary>
     public static RootKey Generate() => new(RandomNumberGenerator.GetBytes(SizeBytes));
@@ -63,7 +63,7 @@ internal sealed class RootKey
     public void RotateTo(RootKey next) => _keys = [next._keys[0], .. _keys.Where(key => !key.Id.SequenceEqual(next._keys[0].Id))];
 
     /// <summary>Adds a previous key for unwrapping without changing the current key.</summary>
-    public void AddPrevious(RootKey former) => _keys = [.. _keys, .. former._keys.Where(key => !_keys.Any(known => known.Id.SequenceEqual(key.Id)))];
+    public void AddPrevious(RootKey previous) => _keys = [.. _keys, .. previous._keys.Where(key => !_keys.Any(known => known.Id.SequenceEqual(key.Id)))];
 
     /// <summary>Returns true if the data was wrapped by the current key.</summary>
     public bool IsWrappedByCurrentKey(ReadOnlySpan<byte> wrapped) => wrapped.Length >= HeaderSize && wrapped[1..HeaderSize].SequenceEqual(_keys[0].Id);

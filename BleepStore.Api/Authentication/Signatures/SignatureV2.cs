@@ -63,13 +63,13 @@ internal static class SignatureV2
             switch (parameter.Name)
             {
                 case "AWSAccessKeyId":
-                    accessKey = Once(accessKey, parameter.Value);
+                    accessKey = RequireSingle(accessKey, parameter.Value);
                     break;
                 case "Signature":
-                    signature = Once(signature, parameter.Value);
+                    signature = RequireSingle(signature, parameter.Value);
                     break;
                 case "Expires":
-                    expires = Once(expires, parameter.Value);
+                    expires = RequireSingle(expires, parameter.Value);
                     break;
             }
         }
@@ -244,7 +244,7 @@ internal static class SignatureV2
         writer.Append((byte)'\n');
     }
 
-    private static string Once(string? already, string value) => already is null ? value : throw Incomplete();
+    private static string RequireSingle(string? existing, string value) => existing is null ? value : throw Incomplete();
 
     private static S3Exception Incomplete() => new(S3Errors.AccessDenied.WithMessage(
         "Query-string authentication requires the Signature, Expires and AWSAccessKeyId parameters"));

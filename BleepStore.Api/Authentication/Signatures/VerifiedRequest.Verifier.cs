@@ -27,7 +27,7 @@ internal sealed partial class VerifiedRequest
         // A '+' in a query can be a space (form encoding) or a literal plus (RFC 3986), and proxies produce both. Use the interpretation that matches
         // the signature.
         private async ValueTask<VerifiedRequest> VerifyEitherAsync(
-            IncomingRequest request, IncomingRequest withPlainPlus, CancellationToken cancellationToken)
+            IncomingRequest request, IncomingRequest withLiteralPlus, CancellationToken cancellationToken)
         {
             try
             {
@@ -37,7 +37,7 @@ internal sealed partial class VerifiedRequest
             {
                 try
                 {
-                    return await VerifyCoreAsync(withPlainPlus, cancellationToken);
+                    return await VerifyCoreAsync(withLiteralPlus, cancellationToken);
                 }
                 catch (S3Exception)
                 {

@@ -13,7 +13,7 @@ internal sealed partial class BackgroundWork(
     GarbageCollector collector,
     UploadReaper reaper,
     LifecycleWorker lifecycle,
-    Heartbeat presence,
+    Heartbeat heartbeat,
     TimeProvider time,
     ILogger<BackgroundWork> logger) : BackgroundService
 {
@@ -30,7 +30,7 @@ internal sealed partial class BackgroundWork(
 
     private async ValueTask<bool> CollectAsync(CancellationToken cancellationToken)
     {
-        await presence.RefreshPeersAsync(cancellationToken);
+        await heartbeat.RefreshPeersAsync(cancellationToken);
         return await collector.CollectBatchAsync(cancellationToken);
     }
 
@@ -42,7 +42,7 @@ internal sealed partial class BackgroundWork(
         {
             try
             {
-                while (presence.IsLeader && await batch())
+                while (heartbeat.IsLeader && await batch())
                 {
                     await Task.Delay(PauseBetweenBatches, time, cancellationToken);
                 }

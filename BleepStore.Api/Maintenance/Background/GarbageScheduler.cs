@@ -12,17 +12,17 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
     // Most skipped entries are still in use, so retry passes read large pages.
     private const int RowsPerRetryPage = 1000;
 
-    private static readonly TimeSpan RoundInterval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan LongestRoundInterval = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxRetryInterval = TimeSpan.FromMinutes(5);
 
     // Entries whose blob or upload a reader has pinned by id. The list stays small because it holds only data that is being read.
     private readonly List<GarbageEntry> _held = [];
     private (long Sequence, int Ordinal)? _seen;
-    private (long Sequence, int Ordinal)? _round;
-    private bool _isInRound;
+    private (long Sequence, int Ordinal)? _retryPosition;
+    private bool _isInRetryPass;
     private bool _hasSkipped;
     private long _since;
-    private TimeSpan _pause;
+    private TimeSpan _retryDelay;
 
     /// <summary>Returns up to <paramref name="limit"/> entries that are not in use, and whether more may be available now.</summary>
     /// <param name="upTo">Only garbage with a commit sequence number up to this value may be collected.</param>
@@ -38,7 +38,7 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
         var page = await metadata.ReadGarbageAsync(_seen, upTo, limit, cancellationToken);
         if (page.IsEmpty)
         {
-            return IsRoundDue() ? await ContinueRetryPassAsync(held, limit, cancellationToken) : (entries, HasMore: false);
+            return IsRetryPassDue() ? await ContinueRetryPassAsync(held, limit, cancellationToken) : (entries, HasMore: false);
         }
 
         foreach (var entry in page)
@@ -53,9 +53,9 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
     /// <summary>Schedules a retry pass because an entry was not collected.</summary>
     public void ScheduleRetry()
     {
-        if (!_hasSkipped && !_isInRound)
+        if (!_hasSkipped && !_isInRetryPass)
         {
-            (_since, _pause) = (time.GetTimestamp(), RoundInterval);
+            (_since, _retryDelay) = (time.GetTimestamp(), RetryInterval);
         }
 
         _hasSkipped = true;
@@ -63,7 +63,7 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
 
     private static (long Sequence, int Ordinal) PositionOf(GarbageEntry entry) => (entry.Sequence, entry.Ordinal);
 
-    private static bool IsHeldForLong(GarbageEntry entry, HeldContents held)
+    private static bool IsPinnedLongTerm(GarbageEntry entry, HeldContents held)
         => entry.Segment is { } segment && held.Holds(segment.BlobId, entry.Sequence);
 
     private List<GarbageEntry> TakeReleased(HeldContents held, int limit)
@@ -91,7 +91,7 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
         {
             _held.Add(entry);
         }
-        else if (IsHeldForLong(entry, held))
+        else if (IsPinnedLongTerm(entry, held))
         {
             ScheduleRetry();
         }
@@ -101,21 +101,21 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
         }
     }
 
-    private bool IsRoundDue()
+    private bool IsRetryPassDue()
     {
-        if (!_isInRound && _hasSkipped && time.GetElapsedTime(_since) >= _pause)
+        if (!_isInRetryPass && _hasSkipped && time.GetElapsedTime(_since) >= _retryDelay)
         {
-            (_isInRound, _hasSkipped, _round, _since) = (true, false, null, time.GetTimestamp());
+            (_isInRetryPass, _hasSkipped, _retryPosition, _since) = (true, false, null, time.GetTimestamp());
         }
 
-        return _isInRound;
+        return _isInRetryPass;
     }
 
     /// <summary>Continues the retry pass. New readers cannot reach these entries, so only <paramref name="held"/> can protect them.</summary>
     private async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> ContinueRetryPassAsync(HeldContents held, int limit, CancellationToken cancellationToken)
     {
         var free = new List<GarbageEntry>();
-        var page = await metadata.ReadGarbageAsync(_round, _seen?.Sequence ?? 0, RowsPerRetryPage, cancellationToken);
+        var page = await metadata.ReadGarbageAsync(_retryPosition, _seen?.Sequence ?? 0, RowsPerRetryPage, cancellationToken);
         foreach (var entry in page)
         {
             if (free.Count == limit)
@@ -123,8 +123,8 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
                 return (free, HasMore: true);
             }
 
-            _round = PositionOf(entry);
-            if (held.Names(entry) || IsHeldForLong(entry, held))
+            _retryPosition = PositionOf(entry);
+            if (held.Names(entry) || IsPinnedLongTerm(entry, held))
             {
                 _hasSkipped = true;
             }
@@ -140,8 +140,8 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
         }
 
         // The delay grows with the duration of the pass, which limits the cost of garbage that stays pinned for days.
-        var rest = Math.Clamp(10 * time.GetElapsedTime(_since).Ticks, RoundInterval.Ticks, LongestRoundInterval.Ticks);
-        (_isInRound, _since, _pause) = (false, time.GetTimestamp(), TimeSpan.FromTicks(rest));
+        var rest = Math.Clamp(10 * time.GetElapsedTime(_since).Ticks, RetryInterval.Ticks, MaxRetryInterval.Ticks);
+        (_isInRetryPass, _since, _retryDelay) = (false, time.GetTimestamp(), TimeSpan.FromTicks(rest));
         return (free, HasMore: false);
     }
 }

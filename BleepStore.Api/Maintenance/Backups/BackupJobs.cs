@@ -13,7 +13,7 @@ internal sealed partial class BackupJobs : IAsyncDisposable
     public BackupJobs(BackupRunner work, BackupStatus status, TimeProvider time, ILogger<BackupJobs> logger)
     {
         (_work, _status, _logger) = (work, status, logger);
-        Slot = new CheckSlot("backup", finding => Log.Damage(_logger, finding), LogEnd, time);
+        Slot = new CheckSlot("backup", finding => Log.CorruptionFound(_logger, finding), LogEnd, time);
     }
 
     /// <summary>Holds the current or most recent run.</summary>
@@ -54,14 +54,14 @@ internal sealed partial class BackupJobs : IAsyncDisposable
             await target.DisposeAsync();
             if (!cancellationToken.IsCancellationRequested && _status.Tracks(target.Name))
             {
-                _status.RecordRun(snapshot, hasFailed: snapshot is null || run.Tally().Damaged > 0);
+                _status.RecordRun(snapshot, hasFailed: snapshot is null || run.GetTotals().Damaged > 0);
             }
         }
     }
 
     private void LogEnd(CheckRun run)
     {
-        var tally = run.Tally();
+        var tally = run.GetTotals();
         if (run.State == CheckState.Failed)
         {
             Log.Failed(_logger, Target ?? "", run.Failure ?? "");
@@ -75,7 +75,7 @@ internal sealed partial class BackupJobs : IAsyncDisposable
     private static partial class Log
     {
         [LoggerMessage(1241, LogLevel.Error, "Backup found {Finding}")]
-        public static partial void Damage(ILogger logger, Finding finding);
+        public static partial void CorruptionFound(ILogger logger, Finding finding);
 
         [LoggerMessage(1242, LogLevel.Information, "Backup to {Target} ended ({State}): {Records} objects and parts, {Blobs} blobs ({Bytes} bytes) copied, {Damaged} errors")]
         public static partial void Ended(ILogger logger, string target, CheckState state, long records, long blobs, long bytes, long damaged);

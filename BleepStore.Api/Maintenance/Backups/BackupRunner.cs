@@ -148,7 +148,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
             await Writes.WaitForPendingAsync(cancellationToken);
         }
 
-        var damagedBefore = progress.Tally().Damaged;
+        var damagedBefore = progress.GetTotals().Damaged;
         using var reader = readers.Enter(metadata.PublishedSequence);
         reader.KeepOnly(new HeldContent { Others = static _ => true });
         var writer = new SnapshotWriter(catalog, run, parent, rootKey);
@@ -159,7 +159,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         progress.Begin("objects", writer.MissingBytes);
         using var copier = new BlobCopier(catalog, run, storage, writer, new Throttle(settings.BytesPerSecond, time));
         await copier.CopyAsync(progress, cancellationToken);
-        return manifest with { Damaged = progress.Tally().Damaged - damagedBefore };
+        return manifest with { Damaged = progress.GetTotals().Damaged - damagedBefore };
     }
 
     private async Task<SnapshotManifest> TakeAsync(
@@ -207,10 +207,10 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         }
 
         await target.WriteAsync(probe, new byte[1], cancellationToken);
-        var isItself = await metadata.FindBucketAsync(bucket, cancellationToken) is { } record
+        var isOwnBucket = await metadata.FindBucketAsync(bucket, cancellationToken) is { } record
             && await metadata.FindObjectAsync(record.BucketId, key, cancellationToken) is not null;
         await target.DeleteAsync(probe, cancellationToken);
-        if (isItself)
+        if (isOwnBucket)
         {
             throw new BackupTargetException($"{target.Name} is a bucket of the store being backed up. Use a folder or another S3 server.");
         }

@@ -13,7 +13,7 @@ internal sealed partial class BackupSchedule(
     BackupStatus status,
     BackupOptions options,
     Func<IBackupTarget> openTarget,
-    Heartbeat presence,
+    Heartbeat heartbeat,
     TimeProvider time,
     ILogger<BackupSchedule> logger) : BackgroundService
 {
@@ -29,7 +29,7 @@ internal sealed partial class BackupSchedule(
             var wait = _retryDelay;
             try
             {
-                var isLeader = presence.IsLeader;
+                var isLeader = heartbeat.IsLeader;
                 status.SetLeader(isLeader);
                 wait = isLeader ? await RunIfDueAsync(stoppingToken) : LeaderPollInterval;
             }

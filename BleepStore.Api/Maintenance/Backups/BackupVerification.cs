@@ -33,7 +33,7 @@ internal sealed class BackupVerification(BackupRepository repository)
             }
         }
 
-        var (kind, remark) = progress.Tally().Damaged > 0 ? (FindingKind.BlobDamaged, "") : (FindingKind.BlobOrphan, "; no snapshot needs it");
+        var (kind, remark) = progress.GetTotals().Damaged > 0 ? (FindingKind.BlobDamaged, "") : (FindingKind.BlobOrphan, "; no snapshot needs it");
         foreach (var pack in catalog.Packs.Where(pack => !pack.HasIndex))
         {
             progress.Report(new Finding(kind, ObjectLocation.Unknown, $"{pack.File.Name} is truncated or has a corrupt index{remark}"));

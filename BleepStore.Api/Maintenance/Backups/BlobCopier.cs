@@ -10,14 +10,14 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>Copies the blobs that the target lacks into packs. Unreadable blobs are reported and skipped.</summary>
-internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage storage, SnapshotWriter snapshot, Throttle pace) : IDisposable
+internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage storage, SnapshotWriter snapshot, Throttle throttle) : IDisposable
 {
     private const int ConcurrentPacks = 4;
 
     private readonly ConcurrentBag<BackupPack> _idle = [];
     private readonly ConcurrentDictionary<UInt128, int> _piecesLeft = [];
     private readonly BlobIdSet _damaged = new();
-    private readonly SemaphoreSlim _pacing = new(initialCount: 1);
+    private readonly SemaphoreSlim _throttleLock = new(initialCount: 1);
     private int _packs;
 
     /// <summary>Copies each blob in <see cref="SnapshotWriter.Missing"/> and removes it from that set.</summary>
@@ -115,25 +115,25 @@ internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage
         {
             if (_damaged.Add(blob.Id))
             {
-                var kind = e is not BlobCorruptException damage ? FindingKind.BlobUnreadable
-                    : damage.IsAbsent ? FindingKind.BlobMissing : FindingKind.BlobDamaged;
-                progress.Report(new Finding(kind, SnapshotCheck.PlaceOf(row, snapshot.Buckets), (e as BlobCorruptException)?.Detail ?? e.Message, blob.Id));
+                var kind = e is not BlobCorruptException corruption ? FindingKind.BlobUnreadable
+                    : corruption.IsAbsent ? FindingKind.BlobMissing : FindingKind.BlobDamaged;
+                progress.Report(new Finding(kind, SnapshotCheck.GetLocation(row, snapshot.Buckets), (e as BlobCorruptException)?.Detail ?? e.Message, blob.Id));
             }
         }
 
         progress.CountBytes(length);
-        await _pacing.WaitAsync(cancellationToken);
+        await _throttleLock.WaitAsync(cancellationToken);
         try
         {
-            await pace.WaitAsync(length, cancellationToken);
+            await throttle.WaitAsync(length, cancellationToken);
         }
         finally
         {
-            _pacing.Release();
+            _throttleLock.Release();
         }
     }
 
-    public void Dispose() => _pacing.Dispose();
+    public void Dispose() => _throttleLock.Dispose();
 
     private readonly record struct Piece(UInt128 Key, StoredBlob Blob, long Offset, int Length, SnapshotRow Row);
 }

@@ -31,7 +31,7 @@ internal static class SnapshotCheck
 
                 foreach (var blob in FindLost(row, manifest.Format, isAvailable))
                 {
-                    report(new Finding(FindingKind.BlobMissing, PlaceOf(row, buckets), $"the data is missing or corrupt in snapshot {manifest.Name}", blob));
+                    report(new Finding(FindingKind.BlobMissing, GetLocation(row, buckets), $"the data is missing or corrupt in snapshot {manifest.Name}", blob));
                 }
             }
         }
@@ -60,7 +60,7 @@ internal static class SnapshotCheck
         => new(FindingKind.RecordInconsistent, ObjectLocation.Unknown, $"{file} is missing or corrupt, so snapshot {snapshot} cannot be restored");
 
     /// <summary>Identifies the object or part in a row.</summary>
-    public static ObjectLocation PlaceOf(SnapshotRow row, IReadOnlyDictionary<long, string> buckets)
+    public static ObjectLocation GetLocation(SnapshotRow row, IReadOnlyDictionary<long, string> buckets)
         => row.Record is PartRecord part
             ? new ObjectLocation(buckets.GetValueOrDefault(row.BucketId), row.Key, VersionId: null, part.UploadId, part.PartNumber)
             : new ObjectLocation(buckets.GetValueOrDefault(row.BucketId), (row.Record as ObjectRecord)?.Key, (row.Record as ObjectRecord)?.VersionId);

@@ -82,7 +82,7 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
         foreach (var segment in row.Segments.Where(segment => segment.Kind == SegmentKind.Inline && !SnapshotCheck.IsInlineIntact(row, segment)))
         {
-            progress.Report(new Finding(FindingKind.BlobDamaged, SnapshotCheck.PlaceOf(row, Buckets), "the inline data is missing or corrupt", new BlobId(segment.BlobId)));
+            progress.Report(new Finding(FindingKind.BlobDamaged, SnapshotCheck.GetLocation(row, Buckets), "the inline data is missing or corrupt", new BlobId(segment.BlobId)));
         }
 
         foreach (var blob in BackupBlob.AllOf(row, SnapshotManifest.CurrentFormat).Where(blob => !catalog.Contains(blob)))

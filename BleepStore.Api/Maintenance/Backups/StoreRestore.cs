@@ -82,9 +82,9 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
         while (_written.Count >= minimum)
         {
             var batch = ImmutableArray.CreateBuilder<BlobPlace>();
-            while (batch.Count < RowsPerCommand && _written.TryDequeue(out var place))
+            while (batch.Count < RowsPerCommand && _written.TryDequeue(out var location))
             {
-                batch.Add(place);
+                batch.Add(location);
             }
 
             await metadata.ExecuteAsync(new MoveBlobs { Time = time.GetUtcNow(), Places = batch.ToImmutable() }, cancellationToken);

@@ -61,7 +61,7 @@ internal sealed class EventDelivery : BackgroundService
     public string? FindPauseReason() => _counts.Targets.Select(target => target.Value.PauseReason is { } fault ? $"{target.Key}: {fault}" : null).FirstOrDefault(fault => fault is not null);
 
     /// <summary>The targets that currently receive all events.</summary>
-    public ImmutableArray<string> GlobalTargets => (_settings.GlobalTarget, _live.IsWatched) switch
+    public ImmutableArray<string> GlobalTargets => (_settings.GlobalTarget, _live.HasSubscribers) switch
     {
         (null, false) => [],
         (null, true) => [LiveEvents.Name],
@@ -80,7 +80,7 @@ internal sealed class EventDelivery : BackgroundService
         await Task.Yield();
         if (_settings.Targets.IsEmpty && (await _metadata.CountEventsAsync(stoppingToken)).Events == 0)
         {
-            await _live.Watched.WaitAsync(stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _live.FirstSubscription.WaitAsync(stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await _heartbeat.RunWhileLeaderAsync(DeliverAsync, stoppingToken);
@@ -88,7 +88,7 @@ internal sealed class EventDelivery : BackgroundService
 
     private async Task DeliverAsync(CancellationToken cancellationToken)
     {
-        ImmutableArray<EventTarget> targets = [.. _settings.Targets.Select(target => new EventTarget(target.Name, target.Create())), new EventTarget(LiveEvents.Name, _live) { IsTold = () => _live.IsWatched }];
+        ImmutableArray<EventTarget> targets = [.. _settings.Targets.Select(target => new EventTarget(target.Name, target.Create())), new EventTarget(LiveEvents.Name, _live) { IsTold = () => _live.HasSubscribers }];
         await using var dispatcher = new EventDispatcher(targets, _context);
         _dispatcher = dispatcher;
         await dispatcher.RunAsync(cancellationToken);

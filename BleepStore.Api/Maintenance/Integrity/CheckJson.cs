@@ -21,13 +21,13 @@ internal static class CheckJson
 
     public static string ProgressLine(CheckRun run)
     {
-        var tally = run.Tally();
+        var tally = run.GetTotals();
         return Write(new ProgressView("progress", run.Name, run.Phase, run.Progress, tally.Records, tally.BytesRead, tally.Damaged, tally.Orphans));
     }
 
     public static string SummaryLine(CheckRun run)
     {
-        var tally = run.Tally();
+        var tally = run.GetTotals();
         return Write(new SummaryView(
             "summary",
             run.Name,
@@ -55,7 +55,7 @@ internal static class CheckJson
         }
 
         long Number(string name) => view.GetProperty(name).GetInt64();
-        var tally = new CheckTally(
+        var tally = new CheckTotals(
             Number("records"), Number("blobs"), Number("bytes_read"), Number("damaged"), Number("repaired"), Number("orphans"), Number("skipped"));
         run.ApplyRemoteStatus(view.GetProperty("phase").GetString() ?? "", view.GetProperty("share") is { ValueKind: JsonValueKind.Number } share ? share.GetDouble() : null, tally);
         if (view.GetProperty("state").GetString() is var state and not "running")
@@ -70,7 +70,7 @@ internal static class CheckJson
     /// <summary>Returns a check's state, totals and retained findings.</summary>
     public static CheckView View(CheckRun run)
     {
-        var tally = run.Tally();
+        var tally = run.GetTotals();
         return new CheckView(
             run.Name,
             FormatState(run.State),

@@ -88,7 +88,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     }
 
     /// <summary>Copies the progress of a check running on a remote server.</summary>
-    public void ApplyRemoteStatus(string phase, double? progress, in CheckTally tally)
+    public void ApplyRemoteStatus(string phase, double? progress, in CheckTotals tally)
     {
         lock (_lock)
         {
@@ -105,11 +105,11 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     }
 
     /// <summary>Returns the current totals.</summary>
-    public CheckTally Tally()
+    public CheckTotals GetTotals()
     {
         lock (_lock)
         {
-            return new CheckTally(
+            return new CheckTotals(
                 Interlocked.Read(ref _records),
                 Interlocked.Read(ref _blobs),
                 Interlocked.Read(ref _bytes),
@@ -138,4 +138,4 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 /// <param name="Repaired">Findings that were repaired.</param>
 /// <param name="Orphans">Unreferenced blobs that remain in storage.</param>
 /// <param name="Skipped">Items skipped because of concurrent writes.</param>
-internal readonly record struct CheckTally(long Records, long Blobs, long BytesRead, long Damaged, long Repaired, long Orphans, long Skipped);
+internal readonly record struct CheckTotals(long Records, long Blobs, long BytesRead, long Damaged, long Repaired, long Orphans, long Skipped);

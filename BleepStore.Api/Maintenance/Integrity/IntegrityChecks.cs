@@ -17,7 +17,7 @@ internal sealed partial class IntegrityChecks
     private readonly ReaderRegistry _readers;
     private readonly NodeBoot _boot;
     private readonly TimeProvider _time;
-    private readonly CorruptionCounters _damage;
+    private readonly CorruptionCounters _corruption;
     private readonly ILogger<IntegrityChecks> _logger;
 
     public IntegrityChecks(
@@ -26,12 +26,12 @@ internal sealed partial class IntegrityChecks
         ObjectReader reader,
         ReaderRegistry readers,
         NodeBoot boot,
-        CorruptionCounters damage,
+        CorruptionCounters corruption,
         TimeProvider time,
         ILogger<IntegrityChecks> logger)
     {
         (_metadata, _storage, _reader, _readers, _boot) = (metadata, storage, reader, readers, boot);
-        (_damage, _time, _logger) = (damage, time, logger);
+        (_corruption, _time, _logger) = (corruption, time, logger);
         Scrub = new CheckSlot("scrub", finding => OnFinding(finding, CorruptionSource.Scrub), OnCompleted, time);
         Fsck = new CheckSlot("fsck", finding => OnFinding(finding, CorruptionSource.Fsck), OnCompleted, time);
     }
@@ -72,7 +72,7 @@ internal sealed partial class IntegrityChecks
     {
         if (finding.IsDataError)
         {
-            _damage.Add(source);
+            _corruption.Add(source);
         }
 
         if (finding.IsCorruption)
@@ -87,7 +87,7 @@ internal sealed partial class IntegrityChecks
 
     private void OnCompleted(CheckRun run)
     {
-        var tally = run.Tally();
+        var tally = run.GetTotals();
         if (run.State == CheckState.Failed)
         {
             Log.Failed(_logger, run.Name, run.Failure ?? "");

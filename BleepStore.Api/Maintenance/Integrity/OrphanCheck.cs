@@ -9,7 +9,7 @@ internal sealed class OrphanCheck(FsckScope scope)
     public async ValueTask RunAsync(CancellationToken cancellationToken)
     {
         scope.Run.Begin("blobs on disk");
-        var expected = scope.Run.Tally().Blobs;
+        var expected = scope.Run.GetTotals().Blobs;
         var seen = 0L;
         await foreach (var blob in scope.Storage.ListAsync(cancellationToken))
         {

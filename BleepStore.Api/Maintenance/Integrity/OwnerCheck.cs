@@ -14,7 +14,7 @@ internal sealed class OwnerCheck(FsckScope scope)
     public async ValueTask RunAsync(CancellationToken cancellationToken)
     {
         scope.Run.Begin("owner rows");
-        var expected = scope.Run.Tally().Blobs;
+        var expected = scope.Run.GetTotals().Blobs;
         var seen = 0L;
         for (UInt128? after = null; ;)
         {
@@ -53,13 +53,13 @@ internal sealed class OwnerCheck(FsckScope scope)
         scope.Run.Report(new Finding(fault.Kind, location, fault.Detail, new BlobId(owner.BlobId)));
     }
 
-    private async ValueTask<SegmentFault?> FindErrorAsync(BlobOwner owner, CancellationToken cancellationToken)
+    private async ValueTask<SegmentError?> FindErrorAsync(BlobOwner owner, CancellationToken cancellationToken)
     {
         if (await scope.Segments.FindAsync(owner, cancellationToken) is null)
         {
             return await scope.Garbage.ContainsAsync(owner.BlobId, owner.UploadId, cancellationToken)
                 ? null
-                : new SegmentFault(FindingKind.OwnerStray, "the owning record is missing or does not reference this blob");
+                : new SegmentError(FindingKind.OwnerStray, "the owning record is missing or does not reference this blob");
         }
 
         if (owner.UploadId is { } uploadId)
@@ -69,11 +69,11 @@ internal sealed class OwnerCheck(FsckScope scope)
             return scope.ReachableUploads.Contains(uploadId) || scope.IsInFlight(new BlobId(owner.BlobId))
                 || await scope.Garbage.ContainsAsync(owner.BlobId, uploadId, cancellationToken)
                     ? null
-                    : new SegmentFault(FindingKind.PartStray, "the part's upload is not in progress, completed or pending garbage collection");
+                    : new SegmentError(FindingKind.PartStray, "the part's upload is not in progress, completed or pending garbage collection");
         }
 
         return await scope.Owners.FindBucketAsync(owner.BucketId, cancellationToken) is null
-            ? new SegmentFault(FindingKind.BucketMissing, "the object's bucket does not exist")
+            ? new SegmentError(FindingKind.BucketMissing, "the object's bucket does not exist")
             : null;
     }
 }

@@ -7,7 +7,7 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>An error found in a segment (one stored piece of object data).</summary>
-internal readonly record struct SegmentFault(FindingKind Kind, string Detail);
+internal readonly record struct SegmentError(FindingKind Kind, string Detail);
 
 /// <summary>
 /// Reads segments through the normal verified read path and returns errors instead of throwing. Encrypted data is authenticated if the
@@ -21,7 +21,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
     private const int SmallBytes = 64 * 1024;
 
     /// <summary>Verifies the header and the first and last bytes. Returns null if they are intact.</summary>
-    public async ValueTask<SegmentFault?> ProbeEndsAsync(
+    public async ValueTask<SegmentError?> ProbeEndsAsync(
         Segment segment, EncryptionRecord? encryption, CheckRun run, CancellationToken cancellationToken)
         => segment.Length <= SmallBytes
             ? await ReadAsync(segment, encryption, 0, segment.Length, digests: null, run, cancellationToken)
@@ -29,16 +29,16 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
                 ?? await ReadAsync(segment, encryption, segment.Length - 1, 1, digests: null, run, cancellationToken);
 
     /// <summary>Verifies the whole segment and any <paramref name="digests"/>. Returns null if it is intact.</summary>
-    public ValueTask<SegmentFault?> ProbeWholeAsync(
+    public ValueTask<SegmentError?> ProbeWholeAsync(
         Segment segment, EncryptionRecord? encryption, ContentDigests? digests, CheckRun run, CancellationToken cancellationToken)
         => ReadAsync(segment, encryption, 0, segment.Length, digests, run, cancellationToken);
 
-    private async ValueTask<SegmentFault?> ReadAsync(
+    private async ValueTask<SegmentError?> ReadAsync(
         Segment segment, EncryptionRecord? encryption, long offset, long length, ContentDigests? digests, CheckRun run, CancellationToken cancellationToken)
     {
         if (segment.KeySalt.IsEmpty != encryption is null)
         {
-            return new SegmentFault(FindingKind.RecordInconsistent, "the segment and its record disagree on whether the data is encrypted");
+            return new SegmentError(FindingKind.RecordInconsistent, "the segment and its record disagree on whether the data is encrypted");
         }
 
         try
@@ -61,23 +61,23 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
 
             await using var digesting = new DigestingStream(plain, digests.Algorithm);
             return await ReadToEndAsync(digesting, length, run, cancellationToken)
-                ?? (digests.FindMismatch(digesting) is { } fault ? new SegmentFault(FindingKind.ContentWrong, fault) : null);
+                ?? (digests.FindMismatch(digesting) is { } fault ? new SegmentError(FindingKind.ContentWrong, fault) : null);
         }
         catch (BlobCorruptException e)
         {
-            return new SegmentFault(e.IsAbsent ? FindingKind.BlobMissing : FindingKind.BlobDamaged, e.Detail);
+            return new SegmentError(e.IsAbsent ? FindingKind.BlobMissing : FindingKind.BlobDamaged, e.Detail);
         }
         catch (InvalidDataException e)
         {
-            return new SegmentFault(FindingKind.RecordInconsistent, e.Message);
+            return new SegmentError(FindingKind.RecordInconsistent, e.Message);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return new SegmentFault(FindingKind.BlobUnreadable, e.Message);
+            return new SegmentError(FindingKind.BlobUnreadable, e.Message);
         }
     }
 
-    private async ValueTask<SegmentFault?> ReadToEndAsync(Stream content, long length, CheckRun run, CancellationToken cancellationToken)
+    private async ValueTask<SegmentError?> ReadToEndAsync(Stream content, long length, CheckRun run, CancellationToken cancellationToken)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(BufferBytes);
         try
@@ -89,7 +89,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
                 await throttle.WaitAsync(count, cancellationToken);
             }
 
-            return total == length ? null : new SegmentFault(FindingKind.BlobDamaged, $"read {total} of {length} bytes");
+            return total == length ? null : new SegmentError(FindingKind.BlobDamaged, $"read {total} of {length} bytes");
         }
         finally
         {

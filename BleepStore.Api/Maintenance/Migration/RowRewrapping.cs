@@ -13,15 +13,15 @@ internal static class RowRewrapping
 {
     /// <summary>Returns the row with its secret wrapped by the target's root key.</summary>
     /// <param name="row">The source row.</param>
-    /// <param name="former">The source's root key.</param>
-    /// <param name="next">The target's root key.</param>
-    public static SnapshotRow Rewrap(SnapshotRow row, RootKey former, RootKey next) => row.Record switch
+    /// <param name="sourceKey">The source's root key.</param>
+    /// <param name="targetKey">The target's root key.</param>
+    public static SnapshotRow Rewrap(SnapshotRow row, RootKey sourceKey, RootKey targetKey) => row.Record switch
     {
-        CredentialRecord { WrappedSecret.IsEmpty: false } credential when former.Id != next.Id
-            => row with { Record = credential with { WrappedSecret = Rewrap(credential.WrappedSecret, StoreCredentialLookup.ContextOf(credential.AccessKey), former, next) } },
-        StoreKeyRecord key when former.Id != next.Id => row with { Record = key with { WrappedKey = Rewrap(key.WrappedKey, StoreKeys.ContextOf(key.Id), former, next) } },
+        CredentialRecord { WrappedSecret.IsEmpty: false } credential when sourceKey.Id != targetKey.Id
+            => row with { Record = credential with { WrappedSecret = Rewrap(credential.WrappedSecret, StoreCredentialLookup.ContextOf(credential.AccessKey), sourceKey, targetKey) } },
+        StoreKeyRecord key when sourceKey.Id != targetKey.Id => row with { Record = key with { WrappedKey = Rewrap(key.WrappedKey, StoreKeys.ContextOf(key.Id), sourceKey, targetKey) } },
         _ => row,
     };
 
-    private static byte[] Rewrap(ReadOnlyMemory<byte> wrapped, string context, RootKey former, RootKey next) => next.Wrap(former.Unwrap(wrapped.Span, context), context);
+    private static byte[] Rewrap(ReadOnlyMemory<byte> wrapped, string context, RootKey sourceKey, RootKey targetKey) => targetKey.Wrap(sourceKey.Unwrap(wrapped.Span, context), context);
 }

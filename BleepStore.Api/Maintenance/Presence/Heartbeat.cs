@@ -43,14 +43,14 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
             }
 
             using var lead = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var working = work(lead.Token);
-            while (IsLeader && !working.IsCompleted && !cancellationToken.IsCancellationRequested)
+            var workTask = work(lead.Token);
+            while (IsLeader && !workTask.IsCompleted && !cancellationToken.IsCancellationRequested)
             {
-                await Task.WhenAny(working, Task.Delay(metadata.IsShared ? Interval : Timeout.InfiniteTimeSpan, time, lead.Token));
+                await Task.WhenAny(workTask, Task.Delay(metadata.IsShared ? Interval : Timeout.InfiniteTimeSpan, time, lead.Token));
             }
 
             await lead.CancelAsync();
-            await working;
+            await workTask;
             if (!metadata.IsShared)
             {
                 return;

@@ -71,7 +71,7 @@ internal sealed class CompleteMultipartUpload(
         var checksum = PartList.ComputeChecksum(upload, parts);
         PartList.VerifyObjectChecksum(request, upload, checksum, parts);
         var size = parts.Sum(part => part.Size);
-        if (RefuseSize(request, size) is { } rejection)
+        if (ValidateSize(request, size) is { } rejection)
         {
             return rejection;
         }
@@ -115,7 +115,7 @@ internal sealed class CompleteMultipartUpload(
                 .WithExpiration(request.Bucket, record, outcome.LastModified);
     }
 
-    private static S3Error? RefuseSize(S3Request request, long size)
+    private static S3Error? ValidateSize(S3Request request, long size)
         => request.Header("x-amz-mp-object-size") is not { } header ? null
             : !S3Number.TryParse(header, out long expectedSize) ? S3Errors.InvalidRequest.WithMessage(
                 $"Value for x-amz-mp-object-size header is {(S3Number.IsNegative(header) ? "less than zero" : "invalid")}: '{header}'")

@@ -16,7 +16,7 @@ internal sealed record LifecycleCalendar(TimeSpan Day)
         }
 
         var ticks = from.UtcTicks + (days * Day.Ticks);
-        var over = ticks % Day.Ticks;
-        return new DateTimeOffset(over == 0 ? ticks : ticks - over + Day.Ticks, TimeSpan.Zero);
+        var remainder = ticks % Day.Ticks;
+        return new DateTimeOffset(remainder == 0 ? ticks : ticks - remainder + Day.Ticks, TimeSpan.Zero);
     }
 }

@@ -6,7 +6,7 @@ namespace BleepStore.Api.Rules.Policies;
 internal enum PrincipalKind
 {
     /// <summary>All callers, including anonymous callers.</summary>
-    Everybody,
+    Wildcard,
 
     /// <summary>An account, which delegates access to its users and roles through identity policies.</summary>
     Account,
@@ -68,7 +68,7 @@ internal sealed record PolicyPrincipals(bool IsNegated, ImmutableArray<PolicyPri
 
     private static PrincipalMatch Match(PolicyPrincipal entry, PolicyCaller caller) => entry.Kind switch
     {
-        PrincipalKind.Everybody => PrincipalMatch.Direct,
+        PrincipalKind.Wildcard => PrincipalMatch.Direct,
         PrincipalKind.Account when caller.BelongsToAccount(entry.Name) => caller.IsAccountRoot ? PrincipalMatch.Direct : PrincipalMatch.ThroughAccount,
         PrincipalKind.Arn when caller.HasArn(entry.Name) => PrincipalMatch.Direct,
         PrincipalKind.Identity when entry.Name == caller.IdentityId => PrincipalMatch.Direct,

@@ -32,7 +32,7 @@ internal static partial class PrincipalReader
     {
         if (element.ValueKind == JsonValueKind.String)
         {
-            return element.GetString() == "*" ? [new PolicyPrincipal(PrincipalKind.Everybody, "*")] : throw Invalid(element.GetRawText());
+            return element.GetString() == "*" ? [new PolicyPrincipal(PrincipalKind.Wildcard, "*")] : throw Invalid(element.GetRawText());
         }
 
         if (element.ValueKind != JsonValueKind.Object)
@@ -66,7 +66,7 @@ internal static partial class PrincipalReader
 
     private static PolicyPrincipal ReadEntry(string type, string name) => type switch
     {
-        "AWS" when name == "*" => new PolicyPrincipal(PrincipalKind.Everybody, name),
+        "AWS" when name == "*" => new PolicyPrincipal(PrincipalKind.Wildcard, name),
         "AWS" when AccountArn().Match(name) is { Success: true } arn => new PolicyPrincipal(PrincipalKind.Account, arn.Groups["account"].Value),
         "AWS" when PrincipalBinding.TrySplit(name) is { } bound => new PolicyPrincipal(PrincipalKind.Identity, bound.Id),
         "AWS" when PrincipalArn().IsMatch(name) => new PolicyPrincipal(PrincipalKind.Arn, name),

@@ -25,7 +25,7 @@ internal static class PublicPolicy
     private static bool IsPublic(PolicyStatement statement)
         => statement.Effect == PolicyEffect.Allow
             && statement.Principals is { } principals
-            && (principals.IsNegated || principals.Entries.Any(entry => entry.Kind == PrincipalKind.Everybody))
+            && (principals.IsNegated || principals.Entries.Any(entry => entry.Kind == PrincipalKind.Wildcard))
             && !statement.Conditions.Any(Restricts);
 
     // Negated conditions and conditions satisfied by an absent key do not count as restrictions.

@@ -11,10 +11,10 @@ internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry
     // Metadata commands are sent concurrently so that they are committed together. This limit leaves room in the command queue for client requests.
     private const int BatchSize = 64;
 
-    private readonly StoreScanner _walk = new(metadata, readers);
+    private readonly StoreScanner _scanner = new(metadata, readers);
 
     public IAsyncEnumerable<BucketRecord> ListOwnedAsync(string accountId, CancellationToken cancellationToken)
-        => _walk.BucketsAsync(cancellationToken).Where(bucket => bucket.OwnerId == accountId);
+        => _scanner.BucketsAsync(cancellationToken).Where(bucket => bucket.OwnerId == accountId);
 
     /// <summary>Reassigns one bucket. Safe to repeat after an interruption.</summary>
     public async Task ReassignAsync(BucketRecord bucket, OwnerChange change, CancellationToken cancellationToken)
@@ -29,12 +29,12 @@ internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry
 
     private async Task ReassignContentsAsync(long bucketId, OwnerChange change, CancellationToken cancellationToken)
     {
-        await foreach (var upload in _walk.UploadsAsync(bucketId, cancellationToken))
+        await foreach (var upload in _scanner.UploadsAsync(bucketId, cancellationToken))
         {
             await metadata.ExecuteAsync(new ReassignUpload(bucketId, upload.Key, upload.UploadId, change) { Time = time.GetUtcNow() }, cancellationToken);
         }
 
-        await foreach (var page in _walk.VersionsAsync(bucketId, cancellationToken))
+        await foreach (var page in _scanner.VersionsAsync(bucketId, cancellationToken))
         {
             var commands = page.Where(row => change.Affects(row.Version.Acl))
                 .Select(row => new ReassignVersion(bucketId, row.Version.Key, row.Version.Order, change) { Time = time.GetUtcNow() });

@@ -25,14 +25,14 @@ internal sealed class ClusterRoutes(OpenedStore store) : IAdminRoutes
 
     private ValueTask<AdminResponse> AddAsync(AdminRequest request, CancellationToken cancellationToken) => WithClusterAsync(async cluster =>
     {
-        var body = await request.ReadJsonAsync<NewMachine>(cancellationToken);
+        var body = await request.ReadJsonAsync<AddNodeRequest>(cancellationToken);
         if (!ClusterOptions.TryParse(body.Addr, out var host, out var port))
         {
             return AdminResponse.BadRequest("addr must be an address and a port, such as 10.0.0.4:9100.");
         }
 
         await cluster.AddAsync(host, port, cancellationToken);
-        return AdminResponse.Created(new AddedMachine(new ClusterPeer("", host, port).Addr, "expected"));
+        return AdminResponse.Created(new AddedNode(new ClusterPeer("", host, port).Addr, "expected"));
     });
 
     private ValueTask<AdminResponse> RemoveAsync(AdminRequest request, CancellationToken cancellationToken) => WithClusterAsync(async cluster =>
@@ -54,10 +54,10 @@ internal sealed class ClusterRoutes(OpenedStore store) : IAdminRoutes
     }
 
     /// <summary>A request to add a node.</summary>
-    internal sealed record NewMachine(string Addr);
+    internal sealed record AddNodeRequest(string Addr);
 
     /// <summary>A node that has been added but not yet started.</summary>
-    internal sealed record AddedMachine(string Addr, string State);
+    internal sealed record AddedNode(string Addr, string State);
 
     /// <summary>This node's Raft statistics.</summary>
     internal sealed record RaftStats(string State, ulong Term, ulong CommitIndex, ulong AppliedIndex, string? LeaderId, int NumPeers);

@@ -73,7 +73,7 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
 
             if (page.NextAfter is null)
             {
-                return AdminResponse.Ok(new TakenView(replayed));
+                return AdminResponse.Ok(new EventCountView(replayed));
             }
 
             after = page.NextAfter;
@@ -84,8 +84,8 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), PageSize, MaxPageSize);
         var letters = await metadata.ListDeadLettersAsync(ParsePosition(request.Query("after")), limit, cancellationToken);
-        return AdminResponse.Ok(new LetterPage(
-            [.. letters.Select(letter => new LetterView(
+        return AdminResponse.Ok(new DeadLetterPage(
+            [.. letters.Select(letter => new DeadLetterView(
                 FormatPosition(letter), letter.Event.Id, letter.Event.Intent.Type.Length > 0 ? letter.Event.Intent.Type : letter.Event.Intent.Name, letter.Event.Target,
                 letter.Event.Bucket, letter.Event.Key, letter.Event.Intent.Time, letter.Reason, letter.Attempts, letter.FailedAt))],
             letters.Length == limit ? FormatPosition(letters[^1]) : null));
@@ -113,7 +113,7 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
         // Rewind delivery only after the loop. Otherwise, a resent event could fail again, return to the dead-letter list, and be resent again by
         // this loop.
         delivery.Rewind();
-        return AdminResponse.Ok(new TakenView(taken));
+        return AdminResponse.Ok(new EventCountView(taken));
     }
 
     private static string FormatPosition(DeadLetter letter) => string.Create(CultureInfo.InvariantCulture, $"{letter.Event.Sequence}.{letter.Event.Ordinal}");
@@ -135,10 +135,10 @@ internal sealed class EventRoutes(EventDelivery delivery, DeliverySettings setti
 
     internal sealed record TargetView(string Name, long Delivered, long Refused, string? Fault);
 
-    internal sealed record LetterPage(ImmutableArray<LetterView> DeadLetters, string? Next);
+    internal sealed record DeadLetterPage(ImmutableArray<DeadLetterView> DeadLetters, string? Next);
 
-    internal sealed record LetterView(
+    internal sealed record DeadLetterView(
         string Letter, string Id, string Type, string Target, string Bucket, string Key, DateTimeOffset Time, string Reason, int Attempts, DateTimeOffset FailedAt);
 
-    internal sealed record TakenView(int Taken);
+    internal sealed record EventCountView(int Taken);
 }

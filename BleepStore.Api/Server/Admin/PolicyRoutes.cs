@@ -12,25 +12,25 @@ internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accoun
 {
     public IEnumerable<AdminRoute> Routes => [.. RoutesOf("/admin/users/{}", IamEntityType.User), .. RoutesOf("/admin/groups/{}", IamEntityType.Group)];
 
-    private IEnumerable<AdminRoute> RoutesOf(string path, IamEntityType holder) =>
+    private IEnumerable<AdminRoute> RoutesOf(string path, IamEntityType entityType) =>
     [
-        new("GET", path + "/policies", (request, token) => ListAsync(request, holder, token)),
-        new("PUT", path + "/policies", (request, token) => PutAsync(request, holder, token)),
-        new("DELETE", path + "/policies", (request, token) => ChangeAsync(request, holder, new RemoveInlinePolicy(NameOf(request)), token)),
-        new("PUT", path + "/attachments", (request, token) => AttachAsync(request, holder, token)),
+        new("GET", path + "/policies", (request, token) => ListAsync(request, entityType, token)),
+        new("PUT", path + "/policies", (request, token) => PutAsync(request, entityType, token)),
+        new("DELETE", path + "/policies", (request, token) => ChangeAsync(request, entityType, new RemoveInlinePolicy(NameOf(request)), token)),
+        new("PUT", path + "/attachments", (request, token) => AttachAsync(request, entityType, token)),
         new("DELETE", path + "/attachments", (request, token) =>
-            ChangeAsync(request, holder, new DetachPolicy(ArnOf(request), ManagedPolicy.FindCustomerManagedName(ArnOf(request))), token)),
+            ChangeAsync(request, entityType, new DetachPolicy(ArnOf(request), ManagedPolicy.FindCustomerManagedName(ArnOf(request))), token)),
     ];
 
-    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, IamEntityType holder, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
-        return await metadata.FindIdentityAsync(account, holder.Kind, request.Argument, cancellationToken) is { } identity
+        return await metadata.FindIdentityAsync(account, entityType.Kind, request.Argument, cancellationToken) is { } identity
             ? AdminResponse.Ok(new PoliciesView(identity.InlinePolicies, identity.AttachedPolicies))
-            : AdminIdentity.ToError(IdentityStatus.Missing, holder.Kind, request.Argument);
+            : AdminIdentity.ToError(IdentityStatus.Missing, entityType.Kind, request.Argument);
     }
 
-    private async ValueTask<AdminResponse> PutAsync(AdminRequest request, IamEntityType holder, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> PutAsync(AdminRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
         var name = NameOf(request);
         var document = await request.ReadTextAsync(cancellationToken);
@@ -43,25 +43,25 @@ internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accoun
             return AdminResponse.BadRequest($"The body must be a policy. {e.Explanation}");
         }
 
-        return await ChangeAsync(request, holder, new SetInlinePolicy(name, document, holder.MaxCharacters), cancellationToken);
+        return await ChangeAsync(request, entityType, new SetInlinePolicy(name, document, entityType.MaxCharacters), cancellationToken);
     }
 
-    private async ValueTask<AdminResponse> AttachAsync(AdminRequest request, IamEntityType holder, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> AttachAsync(AdminRequest request, IamEntityType entityType, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var arn = ArnOf(request);
         return await metadata.FindManagedPolicyAsync(account, arn, cancellationToken) is null
             ? AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.Policy, arn)
-            : await ChangeAsync(request, holder, new AttachPolicy(arn, ManagedPolicy.FindCustomerManagedName(arn), IamLimits.MaxAttachedPolicies), cancellationToken);
+            : await ChangeAsync(request, entityType, new AttachPolicy(arn, ManagedPolicy.FindCustomerManagedName(arn), IamLimits.MaxAttachedPolicies), cancellationToken);
     }
 
-    private async ValueTask<AdminResponse> ChangeAsync(AdminRequest request, IamEntityType holder, IdentityChange change, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ChangeAsync(AdminRequest request, IamEntityType entityType, IdentityChange change, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var status = await metadata.ExecuteAsync(
-            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = account, Kind = holder.Kind, Name = request.Argument, Change = change },
+            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = account, Kind = entityType.Kind, Name = request.Argument, Change = change },
             cancellationToken);
-        return status == IdentityStatus.Done ? AdminResponse.NoContent : AdminIdentity.ToError(status, holder.Kind, request.Argument);
+        return status == IdentityStatus.Done ? AdminResponse.NoContent : AdminIdentity.ToError(status, entityType.Kind, request.Argument);
     }
 
     private static string NameOf(AdminRequest request)

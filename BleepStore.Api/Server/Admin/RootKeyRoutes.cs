@@ -25,7 +25,7 @@ internal sealed class RootKeyRoutes(RootKey rootKey, RootKeyRotation rotation) :
         }
     }
 
-    private RootKeyView View(int? rewrapped) => new(rootKey.Id, rotation.Path ?? "environment or memory", [.. rootKey.FormerIds], rewrapped);
+    private RootKeyView View(int? rewrapped) => new(rootKey.Id, rotation.Path ?? "environment or memory", [.. rootKey.PreviousIds], rewrapped);
 
     internal sealed record RootKeyView(string Id, string Source, string[] FormerIds, int? Rewrapped);
 }

@@ -31,7 +31,7 @@ internal static class BackupCommand
             return await new RemoteBackup(options, arguments, report).RunAsync(signals.Stop);
         }
 
-        StoreUnderCheck store;
+        OfflineStore store;
         try
         {
             store = await StoreOpener.OpenForCheckAsync(options, mayRepair: false, new HostEnvironmentValues { Variables = environment }, signals.Stop);
@@ -165,7 +165,7 @@ internal static class BackupCommand
         CheckState.Failed when run.Name == "restore" && run.Findings().Any(finding => finding.Kind == FindingKind.RecordInconsistent) => ExitCodes.DamageFound,
         CheckState.Failed => ExitCodes.Failure,
         CheckState.Stopped => ExitCodes.Interrupted,
-        _ => run.Tally().Damaged > 0 ? ExitCodes.DamageFound : ExitCodes.Success,
+        _ => run.GetTotals().Damaged > 0 ? ExitCodes.DamageFound : ExitCodes.Success,
     };
 
     /// <summary>A snapshot in the output of <c>backup list --json</c>.</summary>

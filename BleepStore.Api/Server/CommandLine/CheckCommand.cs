@@ -36,7 +36,7 @@ internal static class CheckCommand
         }
 
         report.ShowSummary(run);
-        return run.Tally().Damaged > 0 || run.State == CheckState.Failed ? ExitCodes.DamageFound
+        return run.GetTotals().Damaged > 0 || run.State == CheckState.Failed ? ExitCodes.DamageFound
             : run.State == CheckState.Stopped ? ExitCodes.Interrupted
             : ExitCodes.Success;
     }
@@ -56,7 +56,7 @@ internal static class CheckCommand
     }
 
     private static async Task RunAsync(
-        CheckArguments arguments, StoreUnderCheck store, ObjectKeys? keys, CheckRun run, TimeProvider time, CancellationToken stop)
+        CheckArguments arguments, OfflineStore store, ObjectKeys? keys, CheckRun run, TimeProvider time, CancellationToken stop)
     {
         try
         {

@@ -40,7 +40,7 @@ internal sealed class CheckOptions
     public IEnumerable<Option> ScrubCommandOptions => [.. _common.All, _rate, _checksums, _json];
 
     /// <summary>Adds the data directory as a positional argument.</summary>
-    public void AddFolderTo(Command command) => _common.AddDirectoryArgument(command);
+    public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
 
     public CheckArguments ReadFsck(ParseResult parsed) => new(
         _common.GetConfigFile(parsed), _common.GetOverrides(parsed), parsed.GetValue(_json), parsed.GetValue(_repair), parsed.GetValue(_deep), Scrub: null);

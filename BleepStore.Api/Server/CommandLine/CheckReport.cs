@@ -32,7 +32,7 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
             return;
         }
 
-        var tally = run.Tally();
+        var tally = run.GetTotals();
         var end = run.State == CheckState.Stopped ? ", interrupted" : "";
         var repaired = tally.Repaired > 0 ? $", {tally.Repaired} repaired" : "";
         var orphans = tally.Orphans > 0 ? $", {tally.Orphans} orphaned blobs" : "";
@@ -149,7 +149,7 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
                 return;
             }
 
-            var tally = _run.Tally();
+            var tally = _run.GetTotals();
             var numbers = $"{tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read, {FormatSize(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
             var percent = _run.Progress is { } known ? string.Create(CultureInfo.InvariantCulture, $" {known * 100:0}%") : "";
             if (_report._hasBar)

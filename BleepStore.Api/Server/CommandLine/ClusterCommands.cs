@@ -47,8 +47,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 
     private Task<string> AddAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
-        var node = new ClusterRoutes.NewMachine(parsed.GetValue(_address)!);
-        return client.SendAsync("POST", "/admin/cluster/nodes", JsonSerializer.Serialize(node, AdminJson.Default.NewMachine), cancellationToken);
+        var node = new ClusterRoutes.AddNodeRequest(parsed.GetValue(_address)!);
+        return client.SendAsync("POST", "/admin/cluster/nodes", JsonSerializer.Serialize(node, AdminJson.Default.AddNodeRequest), cancellationToken);
     }
 
     private async Task<string> RemoveAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)

@@ -72,7 +72,7 @@ internal static class CommandLineApp
         var root = new RootCommand("BleepStore: an S3-compatible object store.");
         cli.Bind(root, options.All, ServeAsync);
         var serve = cli.Create("serve", "Run the server until SIGTERM or Ctrl-C (the default command).", options.All, ServeAsync);
-        options.AddFolderTo(serve);
+        options.AddDirectoryArgument(serve);
         var checks = new CheckOptions();
         Command[] commands =
         [
@@ -115,7 +115,7 @@ internal static class CommandLineApp
         {
             var command = cli.Create(name, description, all, (parsed, cancellationToken)
                 => CheckCommand.RunAsync(read(parsed), cli.Environment, cli.Output, cli.Errors, cancellationToken));
-            checks.AddFolderTo(command);
+            checks.AddDirectoryArgument(command);
             return command;
         }
     }

@@ -162,10 +162,10 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         {
             try
             {
-                await using var place = await StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);
-                if (place.StoreId == storeId)
+                await using var storageFactory = await StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);
+                if (storageFactory.StoreId == storeId)
                 {
-                    return place.Open();
+                    return storageFactory.Open();
                 }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or StartException)

@@ -33,20 +33,20 @@ internal static class RestoreCommand
         var newKey = await RequireRootKeyAsync(repository, manifest, options, environment, signals.Stop);
         var report = new CheckReport(output, errors, arguments.IsJson);
         report.ShowSnapshot(manifest.Name, target.Name);
-        await using var place = await RestoreTarget.OpenAsync(
+        await using var destination = await RestoreTarget.OpenAsync(
             options, new HostEnvironmentValues { Variables = environment }, manifest.StoreId, manifest.HighestBoot, signals.Stop);
         return await BackupCommand.RunAsync("restore", report, RestoreAsync, signals.Stop);
 
         async Task RestoreAsync(CheckRun run, CancellationToken token)
         {
-            RequireFreeSpace(manifest, place);
-            await new StoreRestore(repository, place.Metadata, place.Storage, TimeProvider.System).RunAsync(manifest, run, token);
+            RequireFreeSpace(manifest, destination);
+            await new StoreRestore(repository, destination.Metadata, destination.Storage, TimeProvider.System).RunAsync(manifest, run, token);
             if (newKey is not null)
             {
                 RootKeyFile.Restore(options.RootKeyPath, newKey);
             }
 
-            await place.FinishAsync();
+            await destination.FinishAsync();
         }
     }
 
@@ -64,7 +64,7 @@ internal static class RestoreCommand
         if (hasKey)
         {
             var key = RootKeyFile.Open(options.RootKeyPath, variable, mayCreate: false);
-            return key.Id == needed || key.FormerIds.Contains(needed) ? null : throw Missing($"the configured key is {key.Id}");
+            return key.Id == needed || key.PreviousIds.Contains(needed) ? null : throw Missing($"the configured key is {key.Id}");
         }
 
         var holder = await repository.ReadManifestsAsync(cancellationToken).Prepend(manifest)
@@ -86,11 +86,11 @@ internal static class RestoreCommand
             _ => null,
         };
 
-    private static void RequireFreeSpace(SnapshotManifest manifest, RestoreTarget place)
+    private static void RequireFreeSpace(SnapshotManifest manifest, RestoreTarget destination)
     {
-        if (place.Storage.FreeBytes < manifest.Bytes)
+        if (destination.Storage.FreeBytes < manifest.Bytes)
         {
-            throw new IOException($"The snapshot needs {CheckReport.FormatSize(manifest.Bytes)}, but the disk has only {CheckReport.FormatSize(place.Storage.FreeBytes ?? 0)} free.");
+            throw new IOException($"The snapshot needs {CheckReport.FormatSize(manifest.Bytes)}, but the disk has only {CheckReport.FormatSize(destination.Storage.FreeBytes ?? 0)} free.");
         }
     }
 }

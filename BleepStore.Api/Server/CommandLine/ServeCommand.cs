@@ -30,10 +30,10 @@ internal static class ServeCommand
             // This has no effect outside a systemd unit with Type=notify.
             var systemd = new SystemdNotifier();
             systemd.Notify(ServiceState.Ready);
-            var wasAsked = await signals.WaitAsync(server.Stopping);
+            var wasSignaled = await signals.WaitAsync(server.Stopping);
             systemd.Notify(ServiceState.Stopping);
             await server.StopAsync(signals.Abort);
-            return wasAsked ? ExitCodes.Success : ExitCodes.Failure;
+            return wasSignaled ? ExitCodes.Success : ExitCodes.Failure;
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {

@@ -47,7 +47,7 @@ internal sealed class ServeOptions
     public IEnumerable<Option> All => [.. _common.All, .. _keys.Select(key => key.Option), _readOnly, _readyFile];
 
     /// <summary>Adds the data directory as a positional argument.</summary>
-    public void AddFolderTo(Command command) => _common.AddDirectoryArgument(command);
+    public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
 
     public ServeArguments Read(ParseResult parsed, IReadOnlyDictionary<string, string> environment)
     {

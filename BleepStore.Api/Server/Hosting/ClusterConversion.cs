@@ -24,7 +24,7 @@ namespace BleepStore.Api.Server.Hosting;
 /// </summary>
 internal sealed class ClusterConversion : IAsyncDisposable
 {
-    private const string FormerSuffix = ".before-cluster";
+    private const string OldDatabaseSuffix = ".before-cluster";
     private const int OwnersPerPage = 400;
     private const int MaxConcurrentBlobs = 32;
 
@@ -177,7 +177,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
         }
 
         await DisposeAsync();
-        File.Move(_database, _database + FormerSuffix);
+        File.Move(_database, _database + OldDatabaseSuffix);
         File.Delete(_markerPath);
         foreach (var blob in _packed)
         {

@@ -35,7 +35,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
         // Check the storage first. Otherwise a rejected restore would leave an empty database that has the store ID of the existing data.
         await RequireEmptyStorageAsync(options.Storage, environment, cancellationToken);
         var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
-        StorageFactory? place = null;
+        StorageFactory? storageFactory = null;
         try
         {
             await RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
@@ -47,13 +47,13 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             }
 
             var mark = await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, RootHighestBoot = 0 }, cancellationToken);
-            place = await StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken);
-            await place.ClaimAsync(storeId, await BeginBootAsync(metadata, highestBoot, cancellationToken), cancellationToken);
-            return new MarkedRestoreTarget(metadata, place.Open(), mark);
+            storageFactory = await StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken);
+            await storageFactory.ClaimAsync(storeId, await BeginBootAsync(metadata, highestBoot, cancellationToken), cancellationToken);
+            return new MarkedRestoreTarget(metadata, storageFactory.Open(), mark);
         }
         catch
         {
-            await (place?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await (storageFactory?.DisposeAsync() ?? ValueTask.CompletedTask);
             await metadata.DisposeAsync();
             throw;
         }
@@ -83,13 +83,13 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             return;
         }
 
-        await using var place = await StorageFactory.AcquireAsync(options, environment, cancellationToken);
-        await using var storage = place.Open();
-        if (place.StoreId is not null || await storage.ListAsync(cancellationToken).AnyAsync(cancellationToken))
+        await using var storageFactory = await StorageFactory.AcquireAsync(options, environment, cancellationToken);
+        await using var storage = storageFactory.Open();
+        if (storageFactory.StoreId is not null || await storage.ListAsync(cancellationToken).AnyAsync(cancellationToken))
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"{place.Name} is not empty: it contains a store or an interrupted restore. Configure empty metadata and storage locations.");
+                $"{storageFactory.Name} is not empty: it contains a store or an interrupted restore. Configure empty metadata and storage locations.");
         }
     }
 }

@@ -36,7 +36,7 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
 
 /// <summary>A store opened for an offline command or a read-only server. No boot (a numbered server start) is recorded.</summary>
 /// <param name="Boot">A placeholder whose number is higher than that of every real boot.</param>
-internal sealed record StoreUnderCheck(IMetadataStore Metadata, IObjectStorage Storage, NodeBoot Boot, StorageOwnership Ownership) : IAsyncDisposable
+internal sealed record OfflineStore(IMetadataStore Metadata, IObjectStorage Storage, NodeBoot Boot, StorageOwnership Ownership) : IAsyncDisposable
 {
     public async ValueTask DisposeAsync()
     {

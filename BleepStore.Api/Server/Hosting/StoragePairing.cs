@@ -21,7 +21,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     public bool IsReadOnly { get; init; }
 
     /// <summary>True while a standalone store is being converted to a cluster.</summary>
-    public bool IsTakeover { get; init; }
+    public bool IsClusterConversion { get; init; }
 
     /// <summary>
     /// Opens the storage with <paramref name="open"/>. Rejects storage that belongs to another store, or that is empty although the metadata
@@ -47,23 +47,23 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             throw EmptyStorage();
         }
 
-        var place = await open();
-        Exception? error = place.StoreId is not { } present ? (mustExist ? EmptyStorage() : null)
-            : metadata.IsDurable && present != metadata.StoreId ? new ForeignStoreException(place.Name, present, metadata.StoreId)
+        var storageFactory = await open();
+        Exception? error = storageFactory.StoreId is not { } present ? (mustExist ? EmptyStorage() : null)
+            : metadata.IsDurable && present != metadata.StoreId ? new ForeignStoreException(storageFactory.Name, present, metadata.StoreId)
             : null;
         if (error is not null)
         {
-            await place.DisposeAsync();
+            await storageFactory.DisposeAsync();
             throw error;
         }
 
-        return place;
+        return storageFactory;
     }
 
     /// <summary>
     /// Creates the object that verifies that this metadata owns the storage. Call before recording a new boot (a numbered server start).
     /// </summary>
-    public async Task<StorageOwnership> CreateOwnershipAsync(StorageFactory place, CancellationToken cancellationToken)
+    public async Task<StorageOwnership> CreateOwnershipAsync(StorageFactory storageFactory, CancellationToken cancellationToken)
     {
         var boots = await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken);
         var isRemote = options.Storage.IsRemote;
@@ -73,10 +73,10 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             IsRemote = isRemote,
             IsReadOnly = IsReadOnly,
             ReplicaOf = isRemote ? null : options.Cluster?.Self.Id,
-            Predecessor = IsTakeover ? await IdentifyAsync(options.Metadata with { Engine = MetadataEngine.Sqlite }, cancellationToken) : null,
-            HasUnknownBoots = place.HighestBoot > boots.Select(row => row.Boot).DefaultIfEmpty().Max(),
+            Predecessor = IsClusterConversion ? await IdentifyAsync(options.Metadata with { Engine = MetadataEngine.Sqlite }, cancellationToken) : null,
+            HasUnknownBoots = storageFactory.HighestBoot > boots.Select(row => row.Boot).DefaultIfEmpty().Max(),
         };
-        return new StorageOwnership(metadata, metadata.IsDurable ? place.OwnerFile : null, settings, environment.Time);
+        return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time);
     }
 
     private StartException EmptyStorage() => new(

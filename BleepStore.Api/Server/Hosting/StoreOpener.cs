@@ -51,7 +51,7 @@ internal static class StoreOpener
     /// <summary>Opens a stopped store for an offline command, without recording a boot or creating accounts and buckets.</summary>
     /// <param name="mayRepair">True to allow writes; false to change nothing except the lock files.</param>
     /// <exception cref="StartException">The store cannot be opened.</exception>
-    public static async Task<StoreUnderCheck> OpenForCheckAsync(
+    public static async Task<OfflineStore> OpenForCheckAsync(
         BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RequireExisting(options);
@@ -80,11 +80,11 @@ internal static class StoreOpener
             await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken);
             await RequireCompleteAsync(metadata, options, cancellationToken);
             var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = acceptEmptyStorage };
-            await using var place = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
-            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
-            if (place.StoreId is null)
+            await using var storageFactory = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
+            if (storageFactory.StoreId is null)
             {
-                await BeginBootAsync(metadata, place, metadata.StoreId, joins: false, environment.Time, cancellationToken);
+                await BeginBootAsync(metadata, storageFactory, metadata.StoreId, registerServer: false, environment.Time, cancellationToken);
             }
 
             return await ownership.ClaimAsync(cancellationToken) ? ownership : throw new IOException(ownership.Mismatch);
@@ -96,7 +96,7 @@ internal static class StoreOpener
     }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block disposes them on failure.")]
-    private static async Task<StoreUnderCheck> OpenPartsForCheckAsync(
+    private static async Task<OfflineStore> OpenPartsForCheckAsync(
         BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: !mayRepair, cancellationToken);
@@ -104,11 +104,11 @@ internal static class StoreOpener
         {
             await RequireCompleteAsync(metadata, options, cancellationToken);
             var pairing = new StoragePairing(options, metadata, environment) { IsReadOnly = true };
-            await using var place = await pairing.OpenAsync(
+            await using var storageFactory = await pairing.OpenAsync(
                 () => StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair, environment, cancellationToken), cancellationToken);
-            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
             await ownership.VerifyAsync(cancellationToken);
-            return new StoreUnderCheck(metadata, place.Open(), NoBoot, ownership);
+            return new OfflineStore(metadata, storageFactory.Open(), NoBoot, ownership);
         }
         catch
         {
@@ -140,39 +140,39 @@ internal static class StoreOpener
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RequireRestored(options.Metadata);
-        await using var takeover = options.Cluster is null ? null : ClusterConversion.Begin(options.Cluster, options.Metadata, options.Storage.IsRemote);
-        var cluster = options.Cluster is null ? null : await JoinAsync(options.Cluster, bringsStore: takeover is not null, options.Storage, environment, cancellationToken);
+        await using var conversion = options.Cluster is null ? null : ClusterConversion.Begin(options.Cluster, options.Metadata, options.Storage.IsRemote);
+        var cluster = options.Cluster is null ? null : await JoinAsync(options.Cluster, hasExistingStore: conversion is not null, options.Storage, environment, cancellationToken);
         IMetadataStore? metadata = null;
-        StorageFactory? place = null;
+        StorageFactory? storageFactory = null;
         IObjectStorage? storage = null;
         try
         {
-            metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, takeover?.StoreId, cluster);
-            if (takeover is not null)
+            metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, conversion?.StoreId, cluster);
+            if (conversion is not null)
             {
-                await takeover.CopyRowsAsync(metadata, options, environment, cancellationToken);
+                await conversion.CopyRowsAsync(metadata, options, environment, cancellationToken);
             }
 
             await RequireCompleteAsync(metadata, options, cancellationToken);
             var canRefill = cluster is { HasPeers: true } && !options.Storage.IsRemote;
-            var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = canRefill, IsTakeover = takeover is not null };
-            place = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = canRefill, IsClusterConversion = conversion is not null };
+            storageFactory = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
             // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
-            var storeId = metadata.IsDurable ? metadata.StoreId : place.StoreId ?? metadata.StoreId;
+            var storeId = metadata.IsDurable ? metadata.StoreId : storageFactory.StoreId ?? metadata.StoreId;
             // The root key encrypts stored secrets. It must be durable before it encrypts any row, and must never be regenerated afterward.
             var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
             await new AuthSettingsValidator(metadata, rootKey, options).ValidateAsync(cancellationToken);
-            var ownership = await pairing.CreateOwnershipAsync(place, cancellationToken);
-            if (!await ownership.InitializeAsync(isNewStorage: place.StoreId is null, cancellationToken) && takeover is not null)
+            var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
+            if (!await ownership.InitializeAsync(isNewStorage: storageFactory.StoreId is null, cancellationToken) && conversion is not null)
             {
                 throw new StartException(ExitCodes.StoreUnavailable, $"Cannot convert the store to a cluster. Start it as a single node first. {ownership.Mismatch}");
             }
 
-            var boot = await BeginBootAsync(metadata, place, storeId, joins: metadata.IsShared, environment.Time, cancellationToken);
-            storage = place.Open();
-            if (takeover is not null)
+            var boot = await BeginBootAsync(metadata, storageFactory, storeId, registerServer: metadata.IsShared, environment.Time, cancellationToken);
+            storage = storageFactory.Open();
+            if (conversion is not null)
             {
-                await takeover.FinishAsync(metadata, storage, cancellationToken);
+                await conversion.FinishAsync(metadata, storage, cancellationToken);
             }
 
             if (cluster is not null && storage is LocalObjectStorage local)
@@ -191,7 +191,7 @@ internal static class StoreOpener
         }
         catch
         {
-            await DisposeAsync(place, storage, metadata);
+            await DisposeAsync(storageFactory, storage, metadata);
             if (cluster is not null)
             {
                 await cluster.DisposeAsync();
@@ -201,7 +201,7 @@ internal static class StoreOpener
         }
     }
 
-    private static Task<ClusterNode> JoinAsync(ClusterSettings cluster, bool bringsStore, StorageOptions storage, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static Task<ClusterNode> JoinAsync(ClusterSettings cluster, bool hasExistingStore, StorageOptions storage, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         if (storage.Backend is StorageBackend.Memory or StorageBackend.Sqlite)
         {
@@ -209,14 +209,14 @@ internal static class StoreOpener
         }
 
         return ClusterNode.StartAsync(
-            cluster, hasBlobs: StorageRoot.IsThere(storage.LocalRoot), bringsStore, environment.Time, line => Console.Error.WriteLine($"bleepstore: {line}"), ProcessFatalErrors.Instance.Leave, cancellationToken);
+            cluster, hasBlobs: StorageRoot.IsThere(storage.LocalRoot), hasExistingStore, environment.Time, line => Console.Error.WriteLine($"bleepstore: {line}"), ProcessFatalErrors.Instance.Leave, cancellationToken);
     }
 
-    private static async ValueTask DisposeAsync(StorageFactory? place, IObjectStorage? storage, IMetadataStore? metadata)
+    private static async ValueTask DisposeAsync(StorageFactory? storageFactory, IObjectStorage? storage, IMetadataStore? metadata)
     {
-        if (place is not null)
+        if (storageFactory is not null)
         {
-            await place.DisposeAsync();
+            await storageFactory.DisposeAsync();
         }
 
         if (storage is not null)
@@ -310,19 +310,19 @@ internal static class StoreOpener
     }
 
     private static async Task<NodeBoot> BeginBootAsync(
-        IMetadataStore metadata, StorageFactory place, string storeId, bool joins, TimeProvider time, CancellationToken cancellationToken)
+        IMetadataStore metadata, StorageFactory storageFactory, string storeId, bool registerServer, TimeProvider time, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
         var command = new StartBoot
         {
             Time = now,
             Node = Node,
-            RootHighestBoot = place.HighestBoot,
-            Server = joins ? new ServerRecord { Boot = 0, Name = Environment.MachineName, StartedAt = now, Beat = 1 } : null,
+            RootHighestBoot = storageFactory.HighestBoot,
+            Server = registerServer ? new ServerRecord { Boot = 0, Name = Environment.MachineName, StartedAt = now, Beat = 1 } : null,
         };
         var boot = NodeBoot.WithRandomBase(Node, await metadata.ExecuteAsync(command, cancellationToken));
         await boot.SaveAsync(metadata, now, cancellationToken);
-        await place.ClaimAsync(storeId, boot.Boot, cancellationToken);
+        await storageFactory.ClaimAsync(storeId, boot.Boot, cancellationToken);
         return boot;
     }
 

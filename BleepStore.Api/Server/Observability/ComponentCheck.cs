@@ -6,12 +6,12 @@ namespace BleepStore.Api.Server.Observability;
 internal sealed record ComponentHealth(string? Error, TimeSpan Latency)
 {
     /// <summary>True if requests do not depend on the component, so its failure only degrades the server.</summary>
-    public bool IsBeside { get; init; }
+    public bool IsNonCritical { get; init; }
 
     /// <summary>A description of the problem that is safe to show to unauthenticated clients.</summary>
     public string? PublicMessage { get; init; }
 
-    public bool CanServe => Error is null || IsBeside;
+    public bool CanServe => Error is null || IsNonCritical;
 }
 
 /// <summary>
@@ -20,7 +20,7 @@ internal sealed record ComponentHealth(string? Error, TimeSpan Latency)
 internal sealed partial class ComponentCheck(string name, Func<CancellationToken, ValueTask> check, TimeProvider time, ILogger logger)
 {
     /// <summary>A check that takes longer than this fails.</summary>
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    internal static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(2);
 
     private Task _running = Task.CompletedTask;
     private string? _lastError;
@@ -40,7 +40,7 @@ internal sealed partial class ComponentCheck(string name, Func<CancellationToken
                 _running = RunAsync();
             }
 
-            await _running.WaitAsync(Patience, time);
+            await _running.WaitAsync(CheckTimeout, time);
         }
         catch (Exception e)
         {
@@ -50,11 +50,11 @@ internal sealed partial class ComponentCheck(string name, Func<CancellationToken
         // Probes arrive every few seconds, so only changes are logged.
         if (failure is not null && failure.Message != _lastError)
         {
-            Log.CannotServe(logger, Name, failure);
+            Log.CheckFailed(logger, Name, failure);
         }
         else if (failure is null && _lastError is not null)
         {
-            Log.ServesAgain(logger, Name);
+            Log.CheckRecovered(logger, Name);
         }
 
         _lastError = failure?.Message;
@@ -63,18 +63,18 @@ internal sealed partial class ComponentCheck(string name, Func<CancellationToken
 
     private async Task RunAsync()
     {
-        using var patience = new CancellationTokenSource(Patience, time);
+        using var timeout = new CancellationTokenSource(CheckTimeout, time);
 
         // A check that blocks its thread must not block the request.
-        await Task.Run(async () => await check(patience.Token), patience.Token);
+        await Task.Run(async () => await check(timeout.Token), timeout.Token);
     }
 
     private static partial class Log
     {
         [LoggerMessage(3201, LogLevel.Error, "Health check failed for {Component}")]
-        public static partial void CannotServe(ILogger logger, string component, Exception exception);
+        public static partial void CheckFailed(ILogger logger, string component, Exception exception);
 
         [LoggerMessage(3202, LogLevel.Information, "Health check recovered for {Component}")]
-        public static partial void ServesAgain(ILogger logger, string component);
+        public static partial void CheckRecovered(ILogger logger, string component);
     }
 }

@@ -15,7 +15,7 @@ internal sealed record HealthReport(ImmutableArray<KeyValuePair<string, Componen
     public bool CanServe => Components.All(component => component.Value.CanServe);
 
     /// <summary>True if no component has failed or is degraded.</summary>
-    public bool IsWhole => Components.All(component => component.Value.Error is null);
+    public bool IsFullyHealthy => Components.All(component => component.Value.Error is null);
 }
 
 /// <summary>
@@ -26,7 +26,7 @@ internal sealed class HealthChecks(
     IMetadataStore metadata, IObjectStorage storage, TimeProvider time, ILogger<HealthChecks> logger, EventDelivery? delivery = null,
     IEnumerable<IHealthCondition>? conditions = null, RootKey? rootKey = null)
 {
-    internal static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(1);
 
     private readonly ImmutableArray<ComponentCheck> _checks =
     [
@@ -43,7 +43,7 @@ internal sealed class HealthChecks(
     {
         lock (_lock)
         {
-            if (_current is null || (_current.IsCompleted && time.GetElapsedTime(_finishedAt) >= Fresh))
+            if (_current is null || (_current.IsCompleted && time.GetElapsedTime(_finishedAt) >= CacheDuration))
             {
                 _current = RunAsync();
             }
@@ -67,7 +67,7 @@ internal sealed class HealthChecks(
     private static KeyValuePair<string, ComponentHealth> Evaluate(IHealthCondition condition)
     {
         var problem = condition.FindProblem();
-        return KeyValuePair.Create(condition.Name, new ComponentHealth(problem, TimeSpan.Zero) { IsBeside = true, PublicMessage = problem });
+        return KeyValuePair.Create(condition.Name, new ComponentHealth(problem, TimeSpan.Zero) { IsNonCritical = true, PublicMessage = problem });
     }
 
     private async Task<HealthReport> RunAsync()
@@ -76,7 +76,7 @@ internal sealed class HealthChecks(
         components = [.. components, .. (conditions ?? []).Select(Evaluate)];
         _finishedAt = time.GetTimestamp();
         return new HealthReport(delivery?.HasTargets == true
-            ? [.. components, KeyValuePair.Create("queue", new ComponentHealth(delivery.FindPauseReason(), TimeSpan.Zero) { IsBeside = true })]
+            ? [.. components, KeyValuePair.Create("queue", new ComponentHealth(delivery.FindPauseReason(), TimeSpan.Zero) { IsNonCritical = true })]
             : [.. components]);
     }
 }

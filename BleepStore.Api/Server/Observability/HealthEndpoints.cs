@@ -51,14 +51,14 @@ internal sealed class HealthEndpoints(HealthChecks checks, Func<bool> isReady, b
     {
         using var json = new Utf8JsonWriter(bytes);
         json.WriteStartObject();
-        json.WriteString("status", report is null or { IsWhole: true } ? "ok" : "degraded");
+        json.WriteString("status", report is null or { IsFullyHealthy: true } ? "ok" : "degraded");
         if (report is not null)
         {
             json.WriteStartObject("checks");
             foreach (var (name, component) in report.Components)
             {
                 json.WriteStartObject(name);
-                json.WriteString("status", component.Error is null ? "ok" : component.IsBeside ? "degraded" : "error");
+                json.WriteString("status", component.Error is null ? "ok" : component.IsNonCritical ? "degraded" : "error");
                 json.WriteNumber("latency_ms", Math.Round(component.Latency.TotalMilliseconds, 3));
                 if (component.PublicMessage is { } message)
                 {

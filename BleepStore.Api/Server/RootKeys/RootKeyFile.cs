@@ -17,7 +17,7 @@ internal static class RootKeyFile
     public const string EnvironmentVariable = "BLEEPSTORE_ROOT_KEY";
 
     private const string NextSuffix = ".next";
-    private const string FormerSuffix = ".previous";
+    private const string PreviousSuffix = ".previous";
 
     /// <summary>Returns the key file's path, or null if the key comes from the environment or the store is in memory.</summary>
     public static string? PathOf(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata)
@@ -52,9 +52,9 @@ internal static class RootKeyFile
 
         if (Read(path) is { } existing)
         {
-            if (Read(path + FormerSuffix) is { } former)
+            if (Read(path + PreviousSuffix) is { } previous)
             {
-                existing.AddPrevious(former);
+                existing.AddPrevious(previous);
             }
 
             if (Read(path + NextSuffix) is { } next)
@@ -88,7 +88,7 @@ internal static class RootKeyFile
     public static bool IsRotating(string path) => File.Exists(path + NextSuffix);
 
     /// <summary>Returns whether the previous key still exists. After a rotation, it is kept until the next startup.</summary>
-    public static bool HasFormer(string path) => File.Exists(path + FormerSuffix);
+    public static bool HasPrevious(string path) => File.Exists(path + PreviousSuffix);
 
     /// <summary>Loads the new key of an unfinished rotation, or durably creates one.</summary>
     /// <exception cref="RootKeyException">The file cannot be read or written.</exception>
@@ -102,7 +102,7 @@ internal static class RootKeyFile
     {
         try
         {
-            Write(path + FormerSuffix, File.ReadAllText(path, Encoding.ASCII).Trim());
+            Write(path + PreviousSuffix, File.ReadAllText(path, Encoding.ASCII).Trim());
             File.Move(path + NextSuffix, path, overwrite: true);
             SyncDirectoryOf(path);
         }
@@ -114,7 +114,7 @@ internal static class RootKeyFile
 
     /// <summary>Deletes the previous key.</summary>
     /// <exception cref="RootKeyException">The file cannot be deleted.</exception>
-    public static void RemoveFormer(string path) => Remove(path + FormerSuffix);
+    public static void RemovePrevious(string path) => Remove(path + PreviousSuffix);
 
     /// <summary>Deletes the new key of a rotation that was abandoned before it encrypted anything.</summary>
     public static void RemoveNext(string path) => Remove(path + NextSuffix);
@@ -186,7 +186,7 @@ internal static class RootKeyFile
                 file.Flush(flushToDisk: true);
             }
 
-            File.Move(unfinished, path, overwrite: path.EndsWith(FormerSuffix, StringComparison.Ordinal));
+            File.Move(unfinished, path, overwrite: path.EndsWith(PreviousSuffix, StringComparison.Ordinal));
             SyncDirectoryOf(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -20,7 +20,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
 {
     private const int PageSize = 1000;
 
-    private readonly SemaphoreSlim _turn = new(initialCount: 1);
+    private readonly SemaphoreSlim _rotationLock = new(initialCount: 1);
     private readonly SharedKeyGuard _guard = new(metadata, time);
 
     /// <summary>The key file, or null if the key comes from the environment or the store is in memory.</summary>
@@ -42,7 +42,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
                 $"Only a root key file can be rotated. This key comes from {RootKeyFile.EnvironmentVariable} or cluster.secret, or the store is in memory.");
         }
 
-        await _turn.WaitAsync(cancellationToken);
+        await _rotationLock.WaitAsync(cancellationToken);
         try
         {
             await _guard.EnsureExclusiveAsync(force, cancellationToken);
@@ -62,7 +62,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         }
         finally
         {
-            _turn.Release();
+            _rotationLock.Release();
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
     public async Task FinishAsync(CancellationToken cancellationToken)
     {
         await _guard.JoinAsync(rootKey, Path, cancellationToken);
-        if (Path is null || !(RootKeyFile.IsRotating(Path) || RootKeyFile.HasFormer(Path)))
+        if (Path is null || !(RootKeyFile.IsRotating(Path) || RootKeyFile.HasPrevious(Path)))
         {
             return;
         }
@@ -82,10 +82,10 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
             await PromoteAsync(Path, cancellationToken);
         }
 
-        RootKeyFile.RemoveFormer(Path);
+        RootKeyFile.RemovePrevious(Path);
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _rotationLock.Dispose();
 
     private async Task BeginAsync(string path, RootKey next, bool force, CancellationToken cancellationToken)
     {

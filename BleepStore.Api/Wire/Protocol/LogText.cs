@@ -8,7 +8,7 @@ namespace BleepStore.Api.Wire.Protocol;
 internal static class LogText
 {
     // Control characters, quotes, backslashes, line separators, and bidirectional or zero-width marks.
-    private static readonly SearchValues<char> Dangerous = SearchValues.Create(
+    private static readonly SearchValues<char> UnsafeCharacters = SearchValues.Create(
     [
         .. Enumerable.Range(0, 0xA0).Select(code => (char)code).Where(char.IsControl),
         .. "\"\\\u2028\u2029\u200E\u200F\uFEFF\u202A\u202B\u202C\u202D\u202E\u2066\u2067\u2068\u2069",
@@ -22,7 +22,7 @@ internal static class LogText
             return "-";
         }
 
-        return text.Length <= maxLength && !text.AsSpan().ContainsAny(Dangerous) ? text : EscapeSlowly(text, maxLength);
+        return text.Length <= maxLength && !text.AsSpan().ContainsAny(UnsafeCharacters) ? text : EscapeSlowly(text, maxLength);
     }
 
     private static string EscapeSlowly(string text, int maxLength)
@@ -35,7 +35,7 @@ internal static class LogText
                 return result.Append('…').ToString();
             }
 
-            if (rune.IsBmp && Dangerous.Contains((char)rune.Value))
+            if (rune.IsBmp && UnsafeCharacters.Contains((char)rune.Value))
             {
                 result.Append(CultureInfo.InvariantCulture, $"\\u{rune.Value:X4}");
             }

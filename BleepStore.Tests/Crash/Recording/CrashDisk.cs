@@ -60,7 +60,7 @@ internal sealed class CrashDisk(string directory, History history, long moment)
         }
 
         var path = RootKeyPath(directory);
-        (File.Exists(path), RootKeyFile.IsRotating(path), RootKeyFile.HasFormer(path)).ShouldBe((true, false, false));
+        (File.Exists(path), RootKeyFile.IsRotating(path), RootKeyFile.HasPrevious(path)).ShouldBe((true, false, false));
     }
 
     private async Task CheckObjectsAsync(OpenedStore store, CancellationToken cancellationToken)

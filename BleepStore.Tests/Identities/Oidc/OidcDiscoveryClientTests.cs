@@ -22,8 +22,8 @@ public sealed class OidcDiscoveryClientTests
         await using var provider = await TestProvider.StartAsync();
         var registered = new OidcProvider(provider.Url);
         (await Documents.FetchKeySetAsync(Owner, registered)).ShouldContain("first");
-        await ShouldFailAsync(Documents, "tenant", registered, WebIdentityFault.Invalid);
-        await ShouldFailAsync(Documents, "tenant", new OidcProvider(provider.Url.Replace("http:", "https:", StringComparison.Ordinal)), WebIdentityFault.Unreachable);
+        await ShouldFailAsync(Documents, "tenant", registered, WebIdentityError.Invalid);
+        await ShouldFailAsync(Documents, "tenant", new OidcProvider(provider.Url.Replace("http:", "https:", StringComparison.Ordinal)), WebIdentityError.Unreachable);
         (await new OidcDiscoveryClient(new OidcSettings(Owner, ["127.0.0.1"])).FetchKeySetAsync("tenant", registered)).ShouldContain("first");
         provider.Fetches.ShouldBe(2);
     }
@@ -34,9 +34,9 @@ public sealed class OidcDiscoveryClientTests
         await using var provider = await TestProvider.StartAsync();
         await using var other = await TestProvider.StartAsync();
         provider.KeysUrl = other.KeysUrl;
-        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityFault.Invalid);
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityError.Invalid);
         provider.KeysUrl = other.KeysUrl.Replace("http:", "https:", StringComparison.Ordinal);
-        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityFault.Unreachable);
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityError.Unreachable);
         other.Fetches.ShouldBe(0);
     }
 
@@ -46,8 +46,8 @@ public sealed class OidcDiscoveryClientTests
         using var authority = Authority();
         using var server = Server(authority);
         await using var provider = await TestProvider.StartAsync([server]);
-        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityFault.Invalid);
-        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url) { Thumbprints = [new string('0', 40)] }, WebIdentityFault.Invalid);
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url), WebIdentityError.Invalid);
+        await ShouldFailAsync(Documents, Owner, new OidcProvider(provider.Url) { Thumbprints = [new string('0', 40)] }, WebIdentityError.Invalid);
         (await Documents.FetchKeySetAsync(Owner, new OidcProvider(provider.Url) { Thumbprints = [server.Thumbprint.ToLowerInvariant()] })).ShouldContain("first");
     }
 
@@ -86,8 +86,8 @@ public sealed class OidcDiscoveryClientTests
     [InlineData("fe80::1", false)]
     public void Inner_addresses_are_told_from_public_ones(string address, bool isPublic) => PublicAddresses.Contains(IPAddress.Parse(address)).ShouldBe(isPublic);
 
-    private static async Task ShouldFailAsync(OidcDiscoveryClient documents, string account, OidcProvider provider, WebIdentityFault fault)
-        => (await Should.ThrowAsync<WebIdentityException>(() => documents.FetchKeySetAsync(account, provider))).Fault.ShouldBe(fault);
+    private static async Task ShouldFailAsync(OidcDiscoveryClient documents, string account, OidcProvider provider, WebIdentityError fault)
+        => (await Should.ThrowAsync<WebIdentityException>(() => documents.FetchKeySetAsync(account, provider))).Error.ShouldBe(fault);
 
     private static X509Certificate2 Authority()
     {

@@ -83,7 +83,7 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.SecureConnectionError)
         {
-            throw new WebIdentityException(WebIdentityFault.Invalid, "OpenIDConnect provider's HTTPS certificate doesn't match configured thumbprint", e);
+            throw new WebIdentityException(WebIdentityError.Invalid, "OpenIDConnect provider's HTTPS certificate doesn't match configured thumbprint", e);
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConfigurationLimitExceeded)
         {
@@ -96,5 +96,5 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
     }
 
     private static WebIdentityException Unreachable(Exception? innerException = null)
-        => new(WebIdentityFault.Unreachable, "The identity provider that should verify the token could not be reached.", innerException);
+        => new(WebIdentityError.Unreachable, "The identity provider that should verify the token could not be reached.", innerException);
 }

@@ -16,8 +16,8 @@ internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> f
 
     private readonly SemaphoreSlim _fetchLock = new(initialCount: 1, maxCount: 1);
     private Fetched? _last;
-    private ImmutableArray<SecurityKey> _known = [];
-    private DateTimeOffset _knownAt;
+    private ImmutableArray<SecurityKey> _cachedKeys = [];
+    private DateTimeOffset _cachedAt;
     private double _tokens = MaxBurst;
     private DateTimeOffset _refilledAt = time.GetUtcNow();
 
@@ -41,7 +41,7 @@ internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> f
                 Volatile.Write(ref _last, await FetchAsync());
             }
 
-            return Matching(_known, keyId) is { IsEmpty: false } found ? found : throw MissingKey(_last?.Fault);
+            return Matching(_cachedKeys, keyId) is { IsEmpty: false } found ? found : throw MissingKey(_last?.Error);
         }
         finally
         {
@@ -51,20 +51,20 @@ internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> f
 
     public void Dispose() => _fetchLock.Dispose();
 
-    private bool IsFresh(Fetched? fetched) => fetched is { Fault: null } && time.GetUtcNow() - fetched.At < Lifetime;
+    private bool IsFresh(Fetched? fetched) => fetched is { Error: null } && time.GetUtcNow() - fetched.At < Lifetime;
 
     // During a provider outage, keep using the cached keys for up to a day.
     private async Task<Fetched> FetchAsync()
     {
         try
         {
-            (_known, _knownAt) = (await fetch(), time.GetUtcNow());
-            return new Fetched(_known, Fault: null, _knownAt);
+            (_cachedKeys, _cachedAt) = (await fetch(), time.GetUtcNow());
+            return new Fetched(_cachedKeys, Error: null, _cachedAt);
         }
         catch (WebIdentityException e)
         {
-            _known = time.GetUtcNow() - _knownAt < MaxStaleness ? _known : [];
-            return new Fetched(_known, e, time.GetUtcNow());
+            _cachedKeys = time.GetUtcNow() - _cachedAt < MaxStaleness ? _cachedKeys : [];
+            return new Fetched(_cachedKeys, e, time.GetUtcNow());
         }
     }
 
@@ -84,10 +84,10 @@ internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> f
 
     private static WebIdentityException MissingKey(WebIdentityException? cause) => cause is null
         ? WebIdentityException.NoKeys("it has no key of that id.")
-        : new WebIdentityException(cause.Fault, cause.Message, cause);
+        : new WebIdentityException(cause.Error, cause.Message, cause);
 
     private static ImmutableArray<SecurityKey> Matching(ImmutableArray<SecurityKey> keys, string? keyId)
         => string.IsNullOrEmpty(keyId) ? keys : keys.RemoveAll(key => !string.IsNullOrEmpty(key.KeyId) && key.KeyId != keyId);
 
-    private sealed record Fetched(ImmutableArray<SecurityKey> Keys, WebIdentityException? Fault, DateTimeOffset At);
+    private sealed record Fetched(ImmutableArray<SecurityKey> Keys, WebIdentityException? Error, DateTimeOffset At);
 }

@@ -1,7 +1,7 @@
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>Reasons for rejecting a web identity token: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html</summary>
-internal enum WebIdentityFault
+internal enum WebIdentityError
 {
     /// <summary>The token is malformed or has an invalid signature, issuer or audience.</summary>
     Invalid,
@@ -17,11 +17,11 @@ internal enum WebIdentityFault
 }
 
 /// <summary>A web identity token was rejected. The message is returned to the client; the inner exception is only logged.</summary>
-internal sealed class WebIdentityException(WebIdentityFault fault, string message, Exception? innerException = null) : Exception(message, innerException)
+internal sealed class WebIdentityException(WebIdentityError fault, string message, Exception? innerException = null) : Exception(message, innerException)
 {
-    public WebIdentityFault Fault { get; } = fault;
+    public WebIdentityError Error { get; } = fault;
 
     /// <summary>Creates the error for a provider that returned no usable signing keys.</summary>
     public static WebIdentityException NoKeys(string reason, Exception? innerException = null) => new(
-        WebIdentityFault.Invalid, $"Couldn't retrieve verification key from your identity provider: {reason}", innerException);
+        WebIdentityError.Invalid, $"Couldn't retrieve verification key from your identity provider: {reason}", innerException);
 }

@@ -63,7 +63,7 @@ internal sealed class WebIdentityToken
         var expires = FindTime("exp") ?? throw Missing("exp");
         if (seconds >= expires + skew.TotalSeconds)
         {
-            throw new WebIdentityException(WebIdentityFault.Expired, string.Create(
+            throw new WebIdentityException(WebIdentityError.Expired, string.Create(
                 CultureInfo.InvariantCulture, $"Token expired: current date/time {seconds} must be before the expiration date/time {expires}"));
         }
 
@@ -71,7 +71,7 @@ internal sealed class WebIdentityToken
         {
             if (FindTime(claim) > seconds + skew.TotalSeconds)
             {
-                throw new WebIdentityException(WebIdentityFault.Invalid, $"The token is not valid yet: its {claim} lies in the future.");
+                throw new WebIdentityException(WebIdentityError.Invalid, $"The token is not valid yet: its {claim} lies in the future.");
             }
         }
     }
@@ -88,7 +88,7 @@ internal sealed class WebIdentityToken
         ImmutableArray<string> candidates = _payload.TryGetProperty("azp", out var azp) && ValuesOf(azp) is [{ Length: > 0 } party] ? [party] : audiences;
         var registered = candidates.RemoveAll(audience => !clientIds.Contains(audience));
         return registered.IsEmpty
-            ? throw new WebIdentityException(WebIdentityFault.Invalid, "Incorrect token audience")
+            ? throw new WebIdentityException(WebIdentityError.Invalid, "Incorrect token audience")
             : WebIdentity.ToClaims(_payload.EnumerateObject()
                 .Where(claim => claim.Name != "aud")
                 .Select(claim => KeyValuePair.Create(claim.Name, ValuesOf(claim.Value)))
@@ -115,10 +115,10 @@ internal sealed class WebIdentityToken
     private double? FindTime(string claim)
         => !_payload.TryGetProperty(claim, out var value) ? null
             : value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var seconds) ? seconds
-            : throw new WebIdentityException(WebIdentityFault.Invalid, $"The token's {claim} is no number of seconds.");
+            : throw new WebIdentityException(WebIdentityError.Invalid, $"The token's {claim} is no number of seconds.");
 
-    private static WebIdentityException Missing(string claim) => new(WebIdentityFault.Invalid, $"Missing a required claim: {claim}");
+    private static WebIdentityException Missing(string claim) => new(WebIdentityError.Invalid, $"Missing a required claim: {claim}");
 
     private static WebIdentityException Malformed(Exception? innerException = null) => new(
-        WebIdentityFault.Invalid, "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)", innerException);
+        WebIdentityError.Invalid, "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)", innerException);
 }

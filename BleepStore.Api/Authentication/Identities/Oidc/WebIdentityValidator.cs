@@ -26,7 +26,7 @@ internal sealed class WebIdentityValidator(OidcDiscoveryClient documents, TimePr
         var keys = await GetKeyCache(registration.AccountId, provider).FindAsync(token.KeyId, cancellationToken);
         if (!await Signatures.IsValidAsync(token.Text, keys))
         {
-            throw new WebIdentityException(WebIdentityFault.Invalid, "The signature of the token is not by its provider.");
+            throw new WebIdentityException(WebIdentityError.Invalid, "The signature of the token is not by its provider.");
         }
 
         token.ValidateLifetime(time.GetUtcNow(), Skew);

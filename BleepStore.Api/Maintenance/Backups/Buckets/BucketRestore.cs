@@ -97,8 +97,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
             }
             catch (InvalidDataException e)
             {
-                var place = new ObjectLocation(context.Settings.Bucket, version.Record.Key, version.Record.VersionId);
-                context.Progress.Report(new Finding(FindingKind.BlobUnreadable, place, $"not restored: {e.Message}"));
+                var location = new ObjectLocation(context.Settings.Bucket, version.Record.Key, version.Record.VersionId);
+                context.Progress.Report(new Finding(FindingKind.BlobUnreadable, location, $"not restored: {e.Message}"));
             }
         }
     }

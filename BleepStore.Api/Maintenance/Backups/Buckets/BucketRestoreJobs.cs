@@ -7,7 +7,7 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 internal sealed partial class BucketRestoreJobs(BucketRestore restore, TimeProvider time, ILogger<BucketRestoreJobs> logger) : IAsyncDisposable
 {
     /// <summary>Holds the current or most recent run.</summary>
-    public CheckSlot Slot { get; } = new("restore", finding => Log.Damage(logger, finding), run => LogEnd(logger, run), time);
+    public CheckSlot Slot { get; } = new("restore", finding => Log.CorruptionFound(logger, finding), run => LogEnd(logger, run), time);
 
     public BucketRestoreReport? Report { get; private set; }
 
@@ -46,7 +46,7 @@ internal sealed partial class BucketRestoreJobs(BucketRestore restore, TimeProvi
 
     private static void LogEnd(ILogger logger, CheckRun run)
     {
-        var tally = run.Tally();
+        var tally = run.GetTotals();
         if (run.Failure is { } reason)
         {
             Log.Failed(logger, reason);
@@ -60,7 +60,7 @@ internal sealed partial class BucketRestoreJobs(BucketRestore restore, TimeProvi
     private static partial class Log
     {
         [LoggerMessage(1245, LogLevel.Error, "Bucket restore found {Finding}")]
-        public static partial void Damage(ILogger logger, Finding finding);
+        public static partial void CorruptionFound(ILogger logger, Finding finding);
 
         [LoggerMessage(1246, LogLevel.Information, "Bucket restore ended ({State}): {Records} versions checked, {Bytes} bytes restored, {Damaged} errors")]
         public static partial void Ended(ILogger logger, CheckState state, long records, long bytes, long damaged);

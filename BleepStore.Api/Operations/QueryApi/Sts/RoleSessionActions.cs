@@ -68,7 +68,7 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
         }
 
         var identityDecision = await authorizer.EvaluateAsync(request, action, resource, cancellationToken);
-        var isTrustEnough = trust == PolicyDecision.Allow && role.AccountId == request.AccountId && request.Caller.Session?.Policies is null;
-        return identityDecision == PolicyDecision.Allow || (identityDecision != PolicyDecision.Deny && isTrustEnough);
+        var isTrustSufficient = trust == PolicyDecision.Allow && role.AccountId == request.AccountId && request.Caller.Session?.Policies is null;
+        return identityDecision == PolicyDecision.Allow || (identityDecision != PolicyDecision.Deny && isTrustSufficient);
     }
 }

@@ -37,7 +37,7 @@ internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
         xml.Start("Credentials");
         xml.Element("AccessKeyId", grant.AccessKey);
         xml.Element("SecretAccessKey", grant.Secret);
-        xml.Element("SessionToken", tokens.Seal(grant));
+        xml.Element("SessionToken", tokens.Encrypt(grant));
         xml.Time("Expiration", grant.Session.ExpiresAt);
         xml.End();
     }

@@ -60,7 +60,7 @@ internal sealed partial class WebIdentityActions(
                 Log.TokenRejected(logger, arn, e.Message, cause);
             }
 
-            return ErrorOf(e.Fault).WithMessage(e.Message);
+            return ErrorOf(e.Error).WithMessage(e.Message);
         }
     }
 
@@ -70,7 +70,7 @@ internal sealed partial class WebIdentityActions(
             : await metadata.FindIdentityAsync(accountId, IdentityKind.OidcProvider, OidcNames.NameOf(token.Issuer), cancellationToken);
         return registration?.Provider?.Url == token.Issuer
             ? await tokens.VerifyAsync(token, registration, cancellationToken)
-            : throw new WebIdentityException(WebIdentityFault.Invalid, $"No OpenIDConnect provider found in your account for {token.Issuer}");
+            : throw new WebIdentityException(WebIdentityError.Invalid, $"No OpenIDConnect provider found in your account for {token.Issuer}");
     }
 
     /// <summary>Returns the role if it exists and its trust policy allows the identity, session tags and source identity.</summary>
@@ -89,11 +89,11 @@ internal sealed partial class WebIdentityActions(
         return needed.OfType<string>().All(action => trust.Evaluate(new PolicyRequest(action, IdentityArn.Of(role), caller, keys)) == PolicyDecision.Allow) ? role : null;
     }
 
-    private static QueryError ErrorOf(WebIdentityFault fault) => fault switch
+    private static QueryError ErrorOf(WebIdentityError fault) => fault switch
     {
-        WebIdentityFault.Expired => QueryErrors.ExpiredTokenException,
-        WebIdentityFault.Unreachable => QueryErrors.IdpCommunicationError,
-        WebIdentityFault.Rejected => QueryErrors.IdpRejectedClaim,
+        WebIdentityError.Expired => QueryErrors.ExpiredTokenException,
+        WebIdentityError.Unreachable => QueryErrors.IdpCommunicationError,
+        WebIdentityError.Rejected => QueryErrors.IdpRejectedClaim,
         _ => QueryErrors.InvalidIdentityToken,
     };
 

@@ -10,11 +10,11 @@ internal sealed class IntegrityGauges
     private static readonly (CorruptionSource Source, string Label)[] Sources =
         [(CorruptionSource.Read, "read"), (CorruptionSource.Scrub, "scrub"), (CorruptionSource.Fsck, "fsck")];
 
-    public IntegrityGauges(StoreInstruments instruments, CorruptionCounters damage, IntegrityChecks checks)
+    public IntegrityGauges(StoreInstruments instruments, CorruptionCounters corruption, IntegrityChecks checks)
     {
         instruments.Meter.CreateObservableCounter(
             "bleepstore_corrupt_blobs_total",
-            () => Sources.Select(source => new Measurement<long>(damage.GetCount(source.Source), new KeyValuePair<string, object?>("source", source.Label))),
+            () => Sources.Select(source => new Measurement<long>(corruption.GetCount(source.Source), new KeyValuePair<string, object?>("source", source.Label))),
             description: "Corrupt or missing blobs detected, by source.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_running",
@@ -22,11 +22,11 @@ internal sealed class IntegrityGauges
             description: "1 while a scrub is running.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_read_bytes",
-            () => checks.Scrub.Run?.Tally().BytesRead ?? 0,
+            () => checks.Scrub.Run?.GetTotals().BytesRead ?? 0,
             description: "Bytes verified by the current or last scrub.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_damaged_blobs",
-            () => checks.Scrub.Run?.Tally().Damaged ?? 0,
+            () => checks.Scrub.Run?.GetTotals().Damaged ?? 0,
             description: "Corrupt blobs found by the current or last scrub.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_last_completed_timestamp_seconds",

@@ -4,17 +4,17 @@ namespace BleepStore.Metadata.Shared;
 /// Schedules commits round-robin. Used with databases that notify servers of each commit. Each server commits one batch and reserves the next commit
 /// for its successor, which avoids conflicts. Servers that have not written recently are skipped.
 /// </summary>
-internal sealed class CommitRing(TimeProvider time) : ICommitTurns
+internal sealed class RoundRobinCommitScheduler(TimeProvider time) : ICommitScheduler
 {
-    private static readonly TimeSpan Activity = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ActivityWindow = TimeSpan.FromMilliseconds(250);
 
     private readonly Dictionary<long, (long Batch, long Since)> _seen = [];
 
     /// <inheritdoc/>
-    public TimeSpan Silence { get; } = TimeSpan.FromMilliseconds(40);
+    public TimeSpan ReservationTimeout { get; } = TimeSpan.FromMilliseconds(40);
 
     /// <inheritdoc/>
-    public int MostOthers => 8;
+    public int MaxCommitsToWait => 8;
 
     /// <inheritdoc/>
     public void Observe(SharedHead head, TimeSpan readTime)
@@ -30,12 +30,12 @@ internal sealed class CommitRing(TimeProvider time) : ICommitTurns
     }
 
     /// <inheritdoc/>
-    public void Contend()
+    public void OnContention()
     {
     }
 
     /// <inheritdoc/>
-    public void Miss(long server)
+    public void OnReservationExpired(long server)
     {
         if (_seen.TryGetValue(server, out var seen))
         {
@@ -44,12 +44,12 @@ internal sealed class CommitRing(TimeProvider time) : ICommitTurns
     }
 
     /// <inheritdoc/>
-    public long ReserveFor(SharedHead next, long self)
+    public long ChooseNextWriter(SharedHead next, long self)
     {
-        var others = next.Writers.Select(writer => writer.Id).Where(id => id != self && _seen.TryGetValue(id, out var seen) && seen.Since != 0 && time.GetElapsedTime(seen.Since) < Activity).Order().ToArray();
+        var others = next.Writers.Select(writer => writer.Id).Where(id => id != self && _seen.TryGetValue(id, out var seen) && seen.Since != 0 && time.GetElapsedTime(seen.Since) < ActivityWindow).Order().ToArray();
         return others.Length == 0 ? 0 : others.FirstOrDefault(id => id > self, others[0]);
     }
 
     /// <inheritdoc/>
-    public TimeSpan? TakeYield() => null;
+    public TimeSpan? TakeYieldDelay() => null;
 }
