@@ -111,7 +111,7 @@ public sealed class SealedStreamTests
         otherSalt.ShouldNotBe(salt, "no two segments have a key in common");
         Should.Throw<BlobCorruptException>(() => Key.OpenSegment(new BlobId(0, 1, 8), salt)).Message.ShouldContain("segment key does not match");
         Should.Throw<BlobCorruptException>(() => new DataKey(TestEncryption.Key(2), null).OpenSegment(Id, salt)).Message.ShouldContain("segment key does not match");
-        Should.Throw<BlobCorruptException>(() => Key.OpenSegment(Id, default)).Message.ShouldContain("says that it is plain");
+        Should.Throw<BlobCorruptException>(() => Key.OpenSegment(Id, default)).Message.ShouldContain("marked as plaintext");
         Should.Throw<BlobCorruptException>(() => Key.OpenSegment(Id, salt.AsSpan(1)));
         for (var at = 0; at < salt.Length; at++)
         {

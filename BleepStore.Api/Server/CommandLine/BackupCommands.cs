@@ -49,7 +49,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
     {
         var command = WithTarget(
             "backup",
-            "Create an incremental backup of a running or stopped store in a folder or S3 bucket.",
+            "Back up a store incrementally to a folder or S3 bucket. The server can be running or stopped.",
             isOptional: true,
             [_keep, _withRootKey, _rate, _endpoint, _region, _json, _url, _config, _data],
             (arguments, _, token) => BackupCommand.RunAsync(arguments, cli.Environment, cli.Output, cli.Errors, token));
@@ -76,7 +76,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
 
     private Command Restore() => WithTarget(
         "restore",
-        "Restore a snapshot into an empty store, or one bucket or prefix into a running server.",
+        "Restore a whole backup into an empty store, or restore a single bucket or prefix into a running server.",
         isOptional: false,
         [_snapshot, _bucket, _prefix, _toBucket, _overwrite, _dryRun, _endpoint, _region, _json, _url, _config, _data],
         RestoreAsync);
