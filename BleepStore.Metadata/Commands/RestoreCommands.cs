@@ -4,7 +4,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Restores snapshot rows into a new store and rebuilds their blob owner rows and counters.</summary>
+/// <summary>Restores snapshot rows into a new store and rebuilds the bucket counters and the owner rows, which map each blob to its object or part.</summary>
 public sealed record RestoreRows : MetadataCommand<bool>
 {
     public required ImmutableArray<SnapshotRow> Rows { get; init; }

@@ -9,10 +9,13 @@ internal enum RestoreMode
     /// <summary>Inserts the version at its original position, with its original ID and timestamp. Removes nothing.</summary>
     Original,
 
-    /// <summary>Writes it as the current version, like PutObject.</summary>
+    /// <summary>Writes the version as the current version, like PutObject.</summary>
     NewVersion,
 
-    /// <summary>Replaces the corrupt data of the existing version with the same order and content. Its lock, tags and ACL are unchanged.</summary>
+    /// <summary>
+    /// Replaces the corrupt data of the existing version with the same content and order (position in the object's history). Its Object Lock settings,
+    /// tags and ACL are unchanged.
+    /// </summary>
     Repair,
 }
 

@@ -10,11 +10,13 @@ namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>A blob that a snapshot references.</summary>
 /// <param name="Key">
-/// Identifies the data in packs. It is a hash of the blob ID, length, ETag and encryption salt, because a store that was rolled back under an
-/// earlier release may have used one blob ID for different objects. In format 1 it is the blob ID.
+/// Identifies the blob in packs, the backup's data files. It is a hash of the blob ID, length, ETag and encryption salt, because a store that was rolled
+/// back under an earlier release may have used one blob ID for different objects. In snapshot format 1, the key is the blob ID.
 /// </param>
 /// <param name="Length">The size in bytes; for encrypted data, the size of the ciphertext.</param>
-/// <param name="Md5">The expected digest in hex, which exposes a repeated blob ID in format 1. Empty if there is nothing to compare.</param>
+/// <param name="Md5">
+/// The expected digest in hex. In format 1, a mismatch reveals another object's data stored under the same blob ID. Empty if there is nothing to compare.
+/// </param>
 internal readonly record struct BackupBlob(UInt128 Key, BlobId Id, long Length, string Md5)
 {
     /// <summary>The offset and length of each piece that the blob is split into.</summary>

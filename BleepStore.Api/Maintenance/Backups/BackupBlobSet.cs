@@ -43,7 +43,7 @@ internal sealed class BackupBlobSet : IDisposable
 
     public bool Contains(BackupBlob blob) => Find(blob.Key).Contains(blob);
 
-    /// <summary>Returns the blobs with a key. Only format 1 can have more than one.</summary>
+    /// <summary>Returns the blobs with the given <see cref="BackupBlob.Key"/>. Blobs can share a key only in snapshot format 1.</summary>
     public List<BackupBlob> Find(UInt128 key)
     {
         lock (_lock)

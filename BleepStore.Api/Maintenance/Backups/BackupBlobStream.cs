@@ -4,7 +4,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Reads a blob from its packs. Each piece is verified before it is returned, and another copy is tried if it is corrupt.</summary>
+/// <summary>
+/// Reads a blob from packs, the backup's data files. Each piece of the blob is verified before it is returned. If a piece is corrupt, another copy of it
+/// is tried.
+/// </summary>
 /// <param name="loaded">A pack that is already in memory, if any.</param>
 internal sealed class BackupBlobStream(PackCatalog catalog, BackupBlob blob, (CatalogPack? Pack, ReadOnlyMemory<byte> Data) loaded = default) : ReadOnlyStream
 {

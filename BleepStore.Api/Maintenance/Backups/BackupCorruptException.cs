@@ -2,7 +2,7 @@ using BleepStore.Api.Maintenance.Integrity;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>A manifest or metadata chunk is missing or corrupt, so its snapshot cannot be restored.</summary>
+/// <summary>A snapshot cannot be restored because its manifest or one of its metadata files is missing or corrupt.</summary>
 internal sealed class BackupCorruptException(string file)
     : IOException($"Backup file {file} is missing or corrupt. Run bleepstore backup verify, then choose an intact snapshot with --snapshot.")
 {

@@ -19,10 +19,10 @@ internal sealed partial class BackupJobs : IAsyncDisposable
     /// <summary>Holds the current or most recent run.</summary>
     public CheckSlot Slot { get; }
 
-    /// <summary>The target of that run.</summary>
+    /// <summary>The target of the current or most recent run.</summary>
     public string? Target { get; private set; }
 
-    /// <summary>The snapshot that the run wrote. Null until it finishes.</summary>
+    /// <summary>The snapshot that the run wrote. Null until the run finishes.</summary>
     public string? Snapshot { get; private set; }
 
     /// <summary>Starts a backup, or returns false if one is running. Takes ownership of the target in both cases.</summary>

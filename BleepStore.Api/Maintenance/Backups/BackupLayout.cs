@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>The file names in a backup target. Files with any other name are never read, replaced or deleted.</summary>
+/// <summary>
+/// The file names in a backup target. <c>{run}</c> is the start time of a backup run. Files with any other name are never read, replaced or deleted.
+/// </summary>
 /// <remarks>
 /// <code>
 /// backup.json                    the store ID

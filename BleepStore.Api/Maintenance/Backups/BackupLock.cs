@@ -9,8 +9,8 @@ namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>An exclusive lease on a backup target. It keeps a prune from deleting data that a concurrent backup is about to reference.</summary>
 /// <remarks>
-/// Each contender writes its own file and then checks for other files, so the target needs no conditional writes. A stale lock is deleted, which
-/// its holder notices in <see cref="EnsureHeldAsync"/>. The file starts out empty so that a full disk can still be pruned.
+/// Each contender writes its own file and then checks for other files, so the target needs no conditional writes. A contender deletes stale lock files,
+/// and the former holder notices the loss in <see cref="EnsureHeldAsync"/>. A lock file starts out empty so that a full disk can still be pruned.
 /// </remarks>
 internal sealed class BackupLock(BackupRepository repository, TimeProvider time) : IAsyncDisposable
 {
@@ -19,7 +19,8 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time)
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
     private static readonly string Host = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Environment.MachineName)), 0, 8);
 
-    // The process ID is not enough for this process's own locks: a release can fail, and a restarted container gets the same ID.
+    // The process ID in a lock file's name does not prove that this process holds the lock: a failed release leaves the file behind, and a restarted
+    // container gets the same process ID.
     private static readonly ConcurrentDictionary<string, bool> HeldByThisProcess = [];
 
     private readonly CancellationTokenSource _released = new();

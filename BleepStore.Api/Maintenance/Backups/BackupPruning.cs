@@ -9,8 +9,8 @@ internal sealed record PruneResult(
     IReadOnlyList<string> Removed, IReadOnlyList<string> Incomplete, IReadOnlyList<string> Corrupt, IReadOnlyList<string> KeptForRootKey, int TimelineCount, long FreedBytes);
 
 /// <summary>
-/// Carries out a <see cref="RetentionPlan"/>: deletes expired snapshots, deletes unused files, and compacts mostly unused packs. It can be
-/// interrupted at any point. Files newer than the latest snapshot are kept so that an interrupted backup can resume.
+/// Carries out a <see cref="RetentionPlan"/>: deletes expired snapshots, deletes unused files, and compacts mostly unused packs (files of object data). A
+/// prune can be interrupted at any point. Files newer than the latest snapshot are kept so that an interrupted backup can resume.
 /// </summary>
 /// <param name="targetLock">The lock that was acquired before the catalog was loaded, or null for a dry run.</param>
 internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
@@ -142,7 +142,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         merged.Clear();
     }
 
-    // Duplicates are all kept: the copy that would remain has not been verified.
+    // If several packs hold the same data, keep every copy. The copies have not been verified, so any of them could be corrupt.
     private List<BackupPackEntry> ListNeeded(RetentionPlan plan, CatalogPack pack)
         => catalog.ListEntries(pack).FindAll(entry => plan.NeededBlobs.Find(entry.Key).Count > 0);
 

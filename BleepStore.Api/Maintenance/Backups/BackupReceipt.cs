@@ -7,11 +7,14 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>A store property that records a server's last backup to a target. It reveals both a wiped target and a rolled-back store.</summary>
+/// <summary>
+/// Records a server's last backup to a target in the store's metadata. Comparing the receipt with the target's snapshots reveals whether the target was
+/// wiped or the store was rolled back.
+/// </summary>
 /// <param name="LastSuccess">The point in time of the latest complete snapshot, if any.</param>
 internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSuccess = null)
 {
-    // The name is hashed because some engines limit the length of a key.
+    // The target name is hashed because some metadata engines limit the length of a row key.
     public static string PropertyOf(IBackupTarget target)
         => $"backup/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(BackupTargets.Normalize(target.Name))), 0, 16)}";
 

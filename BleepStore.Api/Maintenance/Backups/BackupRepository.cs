@@ -54,7 +54,7 @@ internal sealed class BackupRepository(IBackupTarget target)
     }
 
     /// <summary>Returns the name of the latest snapshot that matches a selector.</summary>
-    /// <param name="selector">A name, a name prefix, or a time that the snapshot must not be later than. Null matches any snapshot.</param>
+    /// <param name="selector">A name, a name prefix or a time. A time matches the snapshots at or before it. Null matches any snapshot.</param>
     /// <exception cref="BackupTargetException">No snapshot matches.</exception>
     public async Task<string> SelectSnapshotAsync(string? selector, CancellationToken cancellationToken)
     {
@@ -103,7 +103,7 @@ internal sealed class BackupRepository(IBackupTarget target)
             return null;
         }
 
-        // The identity fields are the part of a manifest that every format has.
+        // Parse only the format number and store ID first, because manifests of every format have those fields.
         if (TryParse(bytes, BackupJson.Default.BackupIdentity) is { Format: > SnapshotManifest.CurrentFormat } header)
         {
             throw new BackupTargetException($"{file} in {target.Name} has format {header.Format}, which is newer than this release supports. Upgrade BleepStore.");
@@ -134,7 +134,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         await target.WriteAsync(file, bytes.GetBuffer().AsMemory(0, (int)bytes.Length), cancellationToken);
     }
 
-    /// <summary>Reads the rows of a chunk. Returns null if the file is missing or corrupt.</summary>
+    /// <summary>Reads the rows of a chunk, which is one of a snapshot's metadata files. Returns null if the file is missing or corrupt.</summary>
     public async ValueTask<List<SnapshotRow>?> FindChunkAsync(MetadataChunk chunk, CancellationToken cancellationToken)
     {
         if (await ReadAllAsync(chunk.File, cancellationToken, chunk.Length) is not { } packed)
@@ -169,7 +169,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         }
     }
 
-    /// <summary>Reads a pack's index. Returns null if the pack is truncated or its index is corrupt.</summary>
+    /// <summary>Reads the index of a pack (a file of object data). Returns null if the pack is truncated or its index is corrupt.</summary>
     public async ValueTask<BackupPackEntry[]?> FindIndexAsync(BackupFile pack, CancellationToken cancellationToken)
     {
         if (pack.Length is < BackupPack.TrailerSize or > BackupPack.MaxSize)

@@ -13,21 +13,24 @@ namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>Options for one backup run.</summary>
 /// <param name="Keep">The number of complete snapshots to keep, including the new one, or null to keep all.</param>
-/// <param name="WithRootKey">True to include the root key in the snapshot.</param>
+/// <param name="WithRootKey">True to include the root key, which encrypts the store's secrets, in the snapshot.</param>
 /// <param name="BytesPerSecond">The read rate limit for object data, or 0 for none.</param>
 /// <param name="IsScheduled">True if the schedule started the run, rather than an operator.</param>
 internal sealed record BackupSettings(int? Keep = null, bool WithRootKey = false, long BytesPerSecond = 0, bool IsScheduled = false);
 
 /// <summary>
 /// Backs up a live store: first a point-in-time view of the metadata, then the blobs that the target lacks, then the manifest. An interrupted run
-/// leaves earlier snapshots intact, and the next run reuses the packs it wrote.
+/// leaves earlier snapshots intact, and the next run reuses the packs (files of object data) that were already written.
 /// </summary>
 internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage storage, ReaderRegistry readers, RootKey? rootKey, TimeProvider time)
 {
     /// <summary>Where the store keeps its metadata and object data. See <see cref="SnapshotSource"/>.</summary>
     public string Location { get; init; } = "";
 
-    /// <summary>Detects stale or cloned metadata, which has probably inherited the original store's backup settings.</summary>
+    /// <summary>
+    /// Detects stale or cloned metadata. Such a store has probably inherited the original store's backup settings, so it must not prune or run scheduled
+    /// backups.
+    /// </summary>
     public StorageOwnership? Ownership { get; init; }
 
     /// <summary>The server's write queue. Null if the store is open read-only, in which case no <see cref="BackupReceipt"/> is saved either.</summary>
@@ -90,7 +93,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         await repository.WriteManifestAsync(manifest, cancellationToken);
         if (receipt is not null)
         {
-            // Not cancelable, because a missing receipt makes the next backup start a new timeline.
+            // Not cancelable, because without the receipt the store looks rolled back, and the next backup starts a new timeline (see Timelines).
             await BackupReceipt.SaveAsync(metadata, receipt, manifest, time.GetUtcNow(), CancellationToken.None);
         }
 
@@ -123,7 +126,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         }
     }
 
-    // A run can take hours, and the lock does not stop cleanup scripts or lifecycle rules.
+    // A run can take hours, and the lock does not stop cleanup scripts or lifecycle rules from deleting files in the meantime.
     private static async Task RequireFilesAsync(PackCatalog catalog, SnapshotManifest manifest, CancellationToken cancellationToken)
     {
         var repository = catalog.Repository;
@@ -197,7 +200,10 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         }
     }
 
-    /// <summary>Writes a probe and looks for it in this store, which detects a backup into itself under any host name.</summary>
+    /// <summary>
+    /// Writes a probe object to the target and looks for it in this store. This detects a target in one of the store's own buckets, whichever host name
+    /// the endpoint uses.
+    /// </summary>
     private async Task RejectOwnBucketAsync(IBackupTarget target, CancellationToken cancellationToken)
     {
         var probe = $"probes/{RandomNumberGenerator.GetHexString(32, lowercase: true)}";

@@ -4,8 +4,8 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Starts a backup every <c>backup.interval</c> on the maintenance leader. The interval counts from this store's latest snapshot in the target,
-/// so a restart neither repeats nor delays a backup.
+/// Starts a backup every <c>backup.interval</c> on the maintenance leader, the one server that runs background maintenance. The interval counts from this
+/// store's latest snapshot in the target, so a restart neither repeats nor delays a backup.
 /// </summary>
 internal sealed partial class BackupSchedule(
     BackupJobs jobs,
@@ -19,7 +19,8 @@ internal sealed partial class BackupSchedule(
 {
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(10);
 
-    // Also the longest sleep, which bounds how long a lost target, a clock change or a leadership change goes unnoticed.
+    // The schedule never sleeps longer than this between checks of the target. That bounds how long a lost target, a clock change or a leadership change
+    // goes unnoticed.
     private readonly TimeSpan _retryDelay = Min(options.Interval, TimeSpan.FromMinutes(5));
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

@@ -48,7 +48,9 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
     /// <summary>Records that the schedule could not read the target.</summary>
     public void RecordTargetDown() => Update(state => state with { IsTargetDown = true, Failures = state.Failures + 1 });
 
-    /// <summary>Records whether this server runs the schedule. A former leader stops reporting, because its information goes stale.</summary>
+    /// <summary>
+    /// Records whether this server runs the schedule. A server that no longer runs it stops reporting the backup age, because its information goes stale.
+    /// </summary>
     public void SetLeader(bool isLeader) => Update(state
         => isLeader ? state with { LeaderSince = state.LeaderSince ?? time.GetUtcNow() } : new State(Failures: state.Failures));
 

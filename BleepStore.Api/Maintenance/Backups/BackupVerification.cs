@@ -7,7 +7,7 @@ namespace BleepStore.Api.Maintenance.Backups;
 internal sealed class BackupVerification(BackupRepository repository)
 {
     /// <summary>Verifies every snapshot. Never deletes or replaces backup data.</summary>
-    /// <param name="mayRepair">True to mark corrupt packs, so that the next backup copies their data again.</param>
+    /// <param name="mayRepair">True to mark corrupt packs (files of object data), so that the next backup copies their data again.</param>
     public async Task RunAsync(bool mayRepair, CheckRun progress, CancellationToken cancellationToken)
     {
         // List the snapshots first, so that the catalog includes their packs even while a backup is running.
@@ -47,7 +47,7 @@ internal sealed class BackupVerification(BackupRepository repository)
 
     private static async Task RepairAsync(PackCatalog catalog, BackupBlobSet lost, CancellationToken cancellationToken)
     {
-        // The scan abandons a blob at its first corrupt piece, so its other packs are still unchecked.
+        // The scan abandons a blob at its first corrupt piece, so the packs that hold its later pieces are still unchecked.
         var buffer = new byte[BackupPack.MaxSize];
         foreach (var pack in catalog.Packs.Where(pack => pack.IsIntact is null && catalog.ListEntries(pack).Exists(entry => lost.Find(entry.Key).Count > 0)))
         {

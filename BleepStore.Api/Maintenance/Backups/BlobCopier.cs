@@ -9,7 +9,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Copies the blobs that the target lacks into packs. Unreadable blobs are reported and skipped.</summary>
+/// <summary>
+/// Copies the blobs that the target lacks, splitting large blobs into pieces and combining the pieces into pack files. Unreadable blobs are reported and
+/// skipped.
+/// </summary>
 internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage storage, SnapshotWriter snapshot, Throttle throttle) : IDisposable
 {
     private const int ConcurrentPacks = 4;

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>A pack file in a <see cref="PackCatalog"/>.</summary>
+/// <summary>A pack (a backup file that holds pieces of many blobs) in a <see cref="PackCatalog"/>.</summary>
 internal sealed class CatalogPack(int number, BackupFile file, bool hasIndex)
 {
     public int Number => number;
@@ -116,7 +116,7 @@ internal sealed class PackCatalog : IDisposable
         }
     }
 
-    /// <summary>Reads a pack into a buffer and drops the entries that fail their checksum from the catalog.</summary>
+    /// <summary>Reads a pack into a buffer and verifies it. Entries that fail their checksum are removed from the catalog.</summary>
     public async Task VerifyAsync(CatalogPack pack, byte[] buffer, CancellationToken cancellationToken)
     {
         await _repository.ReadPackAsync(pack.File.Name, 0, buffer.AsMemory(0, (int)pack.File.Length), cancellationToken);

@@ -3,7 +3,7 @@ using BleepStore.Api.Maintenance.Integrity;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Reads a set of blobs pack by pack, which takes one request for each pack instead of one for each blob.</summary>
+/// <summary>Reads a set of blobs one pack (backup data file) at a time. This takes one request for each pack instead of one for each blob.</summary>
 internal static class PackScan
 {
     private const int ConcurrentPacks = 3;

@@ -2,13 +2,13 @@ using BleepStore.Api.Maintenance.Integrity;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Checks the snapshot that an incremental backup builds on, and reports what the target has lost since it was written.</summary>
-/// <param name="manifest">The previous snapshot of the timeline, or null if there is none.</param>
+/// <summary>Checks the snapshot that an incremental backup builds on, and reports what the target has lost since that snapshot was written.</summary>
+/// <param name="manifest">The previous snapshot of this copy of the store (see <see cref="Timelines"/>), or null if there is none.</param>
 internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? manifest)
 {
     private long _lost;
 
-    /// <summary>The parent's chunks by hash. Rewriting a corrupt chunk under the same name repairs every snapshot that shares it.</summary>
+    /// <summary>The parent's chunks (metadata files) by hash. Rewriting a corrupt chunk under the same name repairs every snapshot that shares it.</summary>
     public Dictionary<string, (MetadataChunk Chunk, bool IsIntact)> Chunks { get; } = [];
 
     public async Task LoadAsync(CancellationToken cancellationToken)

@@ -3,7 +3,7 @@ using BleepStore.Api.Maintenance.Backups.Targets;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>Selects the snapshots to prune.</summary>
-/// <param name="Keep">The number of complete snapshots to keep in each timeline.</param>
+/// <param name="Keep">The number of complete snapshots to keep in each timeline (the snapshots that one copy of the store wrote).</param>
 /// <param name="Timeline">The only timeline to prune, or null for all.</param>
 /// <param name="MergeTimelines">True to treat all snapshots as one timeline.</param>
 internal sealed record RetentionPolicy(int Keep, string? Timeline = null, bool MergeTimelines = false);
@@ -26,14 +26,14 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     /// <summary>The incomplete snapshots that were complete when they were written.</summary>
     public List<string> Corrupt { get; } = [];
 
-    /// <summary>Expired snapshots that are kept because they have the last copy of a root key that newer snapshots need.</summary>
+    /// <summary>Expired snapshots that are kept because they have the last copy of a root key that newer snapshots need to decrypt their secrets.</summary>
     public List<string> KeptForRootKey { get; } = [];
 
     public HashSet<string> NeededChunks { get; } = [];
 
     public BackupBlobSet NeededBlobs { get; } = new();
 
-    /// <summary>False if a kept snapshot has unreadable metadata, so that no file can be proven unused.</summary>
+    /// <summary>False if a kept snapshot has unreadable metadata. In that case, no file can be proven unused.</summary>
     public bool KnowsAllReferences { get; private set; } = true;
 
     public int TimelineCount { get; private set; }
@@ -96,7 +96,7 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
             throw new BackupTargetException($"Cannot prune {catalog.Repository.Target.Name} because it contains snapshots of several stores. Give each store its own target.");
         }
 
-        // A corrupt manifest has no known timeline, so it expires with the latest one.
+        // A corrupt manifest has no known timeline, so it is counted in the timeline of the latest readable snapshot.
         var latest = names.Select(name => timelines.GetValueOrDefault(name)).LastOrDefault(timeline => timeline is not null) ?? Timelines.First;
         return names.ToLookup(name => timelines.GetValueOrDefault(name, latest));
     }
@@ -130,8 +130,8 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     }
 
     /// <summary>
-    /// Reads back the data that the oldest kept snapshot added after the snapshots it replaces. Older packs are skipped because corruption there
-    /// affects the replaced snapshots too.
+    /// Reads back the data that the oldest kept snapshot needs, before the snapshots that precede it are removed. Only packs (files of object data) newer
+    /// than <paramref name="oldest"/> are read, because corruption in older packs affects the removed snapshots too.
     /// </summary>
     private async Task<bool> VerifyNewDataAsync(SnapshotManifest manifest, string oldest, CancellationToken cancellationToken)
     {

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <summary>Finds the files and objects of a snapshot that cannot be restored.</summary>
 internal static class SnapshotCheck
 {
-    /// <summary>Reports every corrupt chunk, corrupt inline body and unavailable blob.</summary>
+    /// <summary>Reports every corrupt metadata file, corrupt inline body (object data stored in the metadata) and unavailable blob.</summary>
     public static async Task RunAsync(
         BackupRepository repository, SnapshotManifest manifest, Func<BackupBlob, bool> isAvailable, Action<Finding> report, CancellationToken cancellationToken)
     {
@@ -37,7 +37,7 @@ internal static class SnapshotCheck
         }
     }
 
-    /// <summary>Returns the IDs of the row's segments that cannot be restored.</summary>
+    /// <summary>Returns the IDs of the row's segments (blobs and inline bodies) that cannot be restored.</summary>
     public static IEnumerable<BlobId> FindLost(SnapshotRow row, int format, Func<BackupBlob, bool> isAvailable)
         => row.Segments
             .Where(segment => segment.Kind == SegmentKind.Inline ? !IsInlineIntact(row, segment) : !isAvailable(BackupBlob.Of(row, segment, format)))

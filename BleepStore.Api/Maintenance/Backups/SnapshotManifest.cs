@@ -8,7 +8,7 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <summary>Describes one snapshot. It is written after all files that the snapshot needs.</summary>
 internal sealed record SnapshotManifest
 {
-    /// <summary>Format 1 indexes packs by blob ID, and format 2 by <see cref="BackupBlob.Key"/>. Both can be read.</summary>
+    /// <summary>Format 1 indexes object data by blob ID, and format 2 by <see cref="BackupBlob.Key"/>. Both can be read.</summary>
     public const int CurrentFormat = 2;
 
     public int Format { get; init; } = CurrentFormat;
@@ -27,7 +27,7 @@ internal sealed record SnapshotManifest
 
     public required uint HighestBoot { get; init; }
 
-    /// <summary>The ID of the root key that a restore needs, if known.</summary>
+    /// <summary>The ID of the root key that encrypts the snapshot's secrets, if known. A restore needs this key.</summary>
     public string? RootKeyId { get; init; }
 
     /// <summary>The root key in hex, if the operator chose to include it.</summary>
@@ -44,7 +44,7 @@ internal sealed record SnapshotManifest
     /// <summary>The metadata rows, in order.</summary>
     public ImmutableArray<MetadataChunk> Metadata { get; init; } = [];
 
-    /// <summary>The number of blobs and inline bodies that could not be read from the store.</summary>
+    /// <summary>The number of blobs and inline bodies (object data stored in the metadata) that could not be read from the store.</summary>
     public long Damaged { get; init; }
 
     /// <summary>The copy of the store that wrote the snapshot. Null in format 1.</summary>
@@ -63,7 +63,9 @@ internal sealed record SnapshotManifest
 /// <summary>Distinguishes copies of a store that have the same store ID. See <see cref="Timelines"/>.</summary>
 /// <param name="Location">Where the metadata and object data were stored.</param>
 /// <param name="Sequence">The metadata commit sequence when the backup started.</param>
-/// <param name="BootBase">The random sequence base of <see cref="SnapshotManifest.HighestBoot"/>, or 0 if it has none.</param>
+/// <param name="BootBase">
+/// The random start of the blob ID sequence in the server run numbered <see cref="SnapshotManifest.HighestBoot"/>, or 0 if that run has none.
+/// </param>
 /// <param name="Receipt">The store property that holds the <see cref="BackupReceipt"/>, or null if the store was opened read-only.</param>
 internal sealed record SnapshotSource(string Timeline, string Host, string Location, long Sequence, ulong BootBase, string? Receipt = null);
 

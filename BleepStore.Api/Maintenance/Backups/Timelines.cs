@@ -4,15 +4,15 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Groups snapshots by the copy of the store that wrote them. A cloned, rolled-back or restored store starts a new timeline. Retention applies
-/// to each timeline separately, so a staging clone cannot prune production's snapshots.
+/// Groups snapshots into timelines, one for each copy of the store that wrote them. A cloned, rolled-back or restored store starts a new timeline.
+/// Retention applies to each timeline separately, so a staging clone cannot prune production's snapshots.
 /// </summary>
 internal static class Timelines
 {
     /// <summary>The timeline of a target's first snapshot. Later timelines are named after their first snapshot.</summary>
     public const string First = "main";
 
-    /// <summary>Finds the latest snapshot of the timeline that the store continues. Returns null if it needs a new timeline.</summary>
+    /// <summary>Finds the latest snapshot of the timeline that the store continues. Returns null if the store needs a new timeline.</summary>
     public static async Task<SnapshotManifest?> FindParentAsync(
         BackupRepository repository, IMetadataStore metadata, string location, CancellationToken cancellationToken)
     {
@@ -27,7 +27,7 @@ internal static class Timelines
                 continue;
             }
 
-            // The host is only a preference: containers are renamed, and leadership moves between servers.
+            // Prefer a snapshot from this host, but accept others: containers are renamed, and the backup schedule moves between servers.
             if (head.Source?.Host == Environment.MachineName)
             {
                 return head;
@@ -53,7 +53,8 @@ internal static class Timelines
     public static async Task<ulong> ReadBootBaseAsync(IMetadataStore metadata, uint boot, CancellationToken cancellationToken)
         => (await NodeBoot.ReadAsync(metadata, node: 0, boot, cancellationToken)).SequenceBase;
 
-    // The sequence catches up after a rollback. The boot base then reveals a lost boot, and the receipt a rollback within one boot.
+    // A lower commit sequence reveals a rollback only until new commits catch up. After that, BootBase (a random value chosen at each server start)
+    // reveals a rollback to an earlier server run, and the BackupReceipt reveals a rollback within one run.
     private static async Task<bool> IsRolledBackAsync(IMetadataStore metadata, SnapshotManifest head, SnapshotSource source, CancellationToken cancellationToken)
         => source.Sequence > metadata.PublishedSequence
             || (source.BootBase != 0 && source.BootBase != await ReadBootBaseAsync(metadata, head.HighestBoot, cancellationToken))

@@ -108,7 +108,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
 
     private Command WithTarget(string verb, string description, bool isOptional, Option[] options, Func<BackupArguments, ParseResult, CancellationToken, Task<int>> run)
     {
-        // A required argument would also be required before each subcommand.
+        // TARGET is declared optional for "backup". Otherwise the parser would also require it before a subcommand such as "list".
         var target = new Argument<string?>("TARGET")
         {
             Description = "A folder, or s3://BUCKET/PREFIX",

@@ -18,7 +18,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Runs a backup and returns the exit code.</summary>
-    /// <param name="reason">Why the store could not be opened locally. It is thrown if no server responds either.</param>
+    /// <param name="reason">Why the store could not be opened in this process. This exception is thrown if no server responds either.</param>
     public async Task<int> RunAsync(CancellationToken stop, StartException? reason = null)
     {
         using var client = new AdminClient(options, arguments.Url);
@@ -109,7 +109,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
         var access = arguments.Access();
         request = request with { EndpointUrl = access.EndpointUrl, Region = access.Region };
 
-        // Credentials never cross the network unencrypted. In that case the server uses its own.
+        // Send the S3 credentials only over TLS or loopback. On other connections, the server uses its own credentials.
         return server.Scheme == Uri.UriSchemeHttps || server.IsLoopback
             ? request with { AccessKey = access.AccessKey, SecretKey = access.SecretKey, SessionToken = access.SessionToken }
             : request;

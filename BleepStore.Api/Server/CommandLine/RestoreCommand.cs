@@ -50,7 +50,10 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Checks up front that the restored store will have its root key. Returns the key if it must be installed from the backup.</summary>
+    /// <summary>
+    /// Checks up front that the restored store will have its root key, which decrypts its secrets. Returns the key if it must be installed from the
+    /// backup.
+    /// </summary>
     private static async Task<RootKey?> RequireRootKeyAsync(
         BackupRepository repository, SnapshotManifest manifest, BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)
     {
@@ -77,7 +80,8 @@ internal static class RestoreCommand
             + "Only backups made with --with-root-key include the key.");
     }
 
-    // A backup that ran without access to the root key has no key ID in its manifest. Wrapped secrets are the first rows of a snapshot.
+    // A backup that ran without access to the root key has no key ID in its manifest. Read the ID from an encrypted secret instead. Secrets are the first
+    // rows of a snapshot.
     private static async Task<string?> FindWrappingKeyIdAsync(BackupRepository repository, SnapshotManifest manifest, CancellationToken cancellationToken)
         => (await repository.ReadRowsAsync(manifest.Metadata, cancellationToken).FirstAsync(cancellationToken)).Record switch
         {

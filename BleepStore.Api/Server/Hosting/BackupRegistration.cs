@@ -33,7 +33,9 @@ internal static class BackupRegistration
         services.AddSingleton<IAdminRoutes, RestoreRoutes>();
     }
 
-    /// <summary>Returns the value for <see cref="BackupRunner.Location"/>. Cluster nodes may each have a different storage path.</summary>
+    /// <summary>
+    /// Returns the value for <see cref="BackupRunner.Location"/>. A cluster uses a fixed value, because each node may have a different storage path.
+    /// </summary>
     public static string LocationOf(BleepStoreOptions options)
         => options.Cluster is null ? $"{options.Metadata.Location}, {options.Storage.Location}" : "cluster";
 

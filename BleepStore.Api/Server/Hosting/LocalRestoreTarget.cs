@@ -92,7 +92,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
 
     private static async Task RemoveInterruptedRestoreAsync(string database, string rootPath, CancellationToken cancellationToken)
     {
-        // A concurrent restore locks the storage root before creating its database, so taking the lock rules one out.
+        // A concurrent restore locks the storage root before creating its database, so holding that lock proves that no other restore is running.
         var files = new PhysicalFileSystem();
         files.CreateDirectory(rootPath);
         using var root = StorageRoot.Inspect(files, rootPath);
@@ -111,7 +111,8 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         }
     }
 
-    // The store ID is not enough, because the original store has the same one. The restore's random boot number identifies its storage.
+    // The store ID is not enough, because the original store has the same one. A restore also writes a random boot number (the counter of server starts)
+    // to both its database and its storage, so compare that too.
     private static async Task<bool> WasWrittenByAsync(string database, StorageRoot root, CancellationToken cancellationToken)
     {
         await using var metadata = new SqliteMetadataStore(

@@ -7,7 +7,10 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>A restore target for any engine and backend. An unswept boot record with a reserved node ID marks the restore as in progress.</summary>
+/// <summary>
+/// A restore target for any engine and backend. To mark the restore as in progress, it writes a boot record (normally the record of a server start) under
+/// a reserved node ID. Setting that record's <c>Swept</c> flag marks the restore as complete.
+/// </summary>
 internal sealed class MarkedRestoreTarget : RestoreTarget
 {
     private const uint RestoreMarkerNode = uint.MaxValue;

@@ -10,8 +10,8 @@ namespace BleepStore.Api.Server.Hosting;
 /// <summary>The empty store that a backup is restored into. A server cannot open it until the restore completes.</summary>
 internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage storage) : IAsyncDisposable
 {
-    // Stores restored from the same snapshot may share a backup repository, so each advances its boot number by a random amount to keep blob IDs
-    // unique.
+    // Blob IDs contain the boot number, which increases at each server start. Stores restored from the same snapshot may share a backup repository, so
+    // each advances its boot number by a random amount to keep blob IDs unique.
     private const int MinBootIncrement = 1 << 10;
     private const int MaxBootIncrement = 1 << 20;
 
@@ -48,7 +48,9 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         await Metadata.DisposeAsync();
     }
 
-    /// <summary>Starts a boot with a new, randomized number. It owns no blobs, because restored blobs keep their IDs.</summary>
+    /// <summary>
+    /// Records a boot (a server start) with a new, randomized number. No blob ID contains that number, because restored blobs keep their IDs.
+    /// </summary>
     protected static async Task<uint> BeginBootAsync(IMetadataStore metadata, uint highestBoot, CancellationToken cancellationToken)
     {
         var advancedBoot = highestBoot + (uint)RandomNumberGenerator.GetInt32(MinBootIncrement, MaxBootIncrement);

@@ -52,7 +52,7 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
         progress.Begin("objects");
         await foreach (var batch in source.ReadAsync(settings.Prefix, cancellationToken))
         {
-            // Each key in flight buffers one piece of up to 16 MiB.
+            // Each object being restored buffers up to 16 MiB, so fewer large objects are restored at a time.
             foreach (var group in batch.GroupBy(version => version.Record.Key).GroupBy(key => key.Any(version => version.Record.Size > LargeObjectBytes)))
             {
                 await Parallel.ForEachAsync(
@@ -63,7 +63,10 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
         }
     }
 
-    /// <summary>Selects a snapshot. If the target has several timelines, only a full name can select one that another copy of the store wrote.</summary>
+    /// <summary>
+    /// Selects a snapshot. If several copies of the store have written to the target (see <see cref="Timelines"/>), another copy's snapshot can be
+    /// selected only by its full name.
+    /// </summary>
     private async Task<string> SelectSnapshotAsync(BackupRepository repository, string? selector, CancellationToken cancellationToken)
     {
         var name = await repository.SelectSnapshotAsync(selector, cancellationToken);

@@ -53,7 +53,8 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
             throw new BackupTargetException($"The account that owned {source.Name} does not exist in this store. Create a bucket and pass it with --to-bucket.");
         }
 
-        // Lifecycle rules could expire the objects as they arrive. The other settings refer to the original bucket.
+        // Lifecycle rules could expire the objects as they arrive. The policy, notifications and logging refer to the original bucket, so they are omitted
+        // under a new name.
         string[] omitted = name == source.Name
             ? [LifecycleConfiguration.Document.Name]
             : [LifecycleConfiguration.Document.Name, BucketAccess.PolicyName, NotificationConfiguration.Document.Name, LoggingConfiguration.Document.Name];

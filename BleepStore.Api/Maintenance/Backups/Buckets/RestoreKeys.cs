@@ -7,7 +7,10 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 /// <summary>Makes sure that this store can decrypt a restored object.</summary>
 internal sealed class RestoreKeys(ObjectKeys keys, StoreKeys storeKeys, RootKey rootKey)
 {
-    /// <summary>Returns the encryption record to store. A data key that another store wrapped is rewrapped with this store's key.</summary>
+    /// <summary>
+    /// Returns the encryption record to store. If another store wrapped (encrypted) the object's data key, the data key is rewrapped with this store's
+    /// SSE-S3 key.
+    /// </summary>
     /// <exception cref="InvalidDataException">The required root key or KMS key is unavailable.</exception>
     public async Task<EncryptionRecord?> ImportAsync(EncryptionRecord? record, SnapshotBucket source, bool isDryRun, CancellationToken cancellationToken)
     {

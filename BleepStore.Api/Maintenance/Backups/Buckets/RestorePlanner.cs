@@ -8,11 +8,11 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Backups.Buckets;
 
 /// <summary>One write of a bucket restore.</summary>
-/// <param name="Order">The order of the version to insert or repair.</param>
+/// <param name="Order">Identifies the version to insert or repair by its position in the object's history. Higher is newer.</param>
 /// <param name="LatestOrder">See <see cref="RestoreVersion.LatestOrder"/>.</param>
 internal readonly record struct RestoreStep(RestoreMode Mode, long Order, long? LatestOrder);
 
-/// <summary>Compares a version in a snapshot with the live key and decides what to write.</summary>
+/// <summary>Compares a version in a snapshot with the store's versions of the same object, and decides what to write.</summary>
 internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader)
 {
     /// <summary>Returns the writes, and whether different data in the store prevents the version from being fully restored.</summary>

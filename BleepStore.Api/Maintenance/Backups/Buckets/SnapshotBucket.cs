@@ -10,7 +10,7 @@ internal sealed record SnapshotVersion(SnapshotRow Row, ObjectRecord Record, Lis
 
 /// <summary>One bucket in a snapshot.</summary>
 /// <param name="StoreKeys">The wrapped SSE-S3 keys of the store that was backed up.</param>
-/// <param name="FirstChunk">The index of the chunk where the bucket's rows start.</param>
+/// <param name="FirstChunk">The index of the chunk (metadata file) where the bucket's rows start.</param>
 internal sealed record SnapshotBucket(BackupRepository Repository, SnapshotManifest Manifest, BucketRecord Record, List<StoreKeyRecord> StoreKeys, int FirstChunk)
 {
     private const int RowsPerBatch = 500;

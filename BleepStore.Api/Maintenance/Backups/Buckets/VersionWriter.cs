@@ -31,7 +31,7 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
         return await blobs.CommitAsync(metadata, command, content, cancellationToken);
     }
 
-    // The parts are staged in an ordinary upload. After a crash, it expires like any other abandoned upload.
+    // The parts are staged in an ordinary upload. After a crash, that upload expires like any other abandoned upload.
     private async Task<WriteOutcome> WriteMultipartAsync(ObjectRecord version, List<SnapshotRow> rows, RestoreStep step, CancellationToken cancellationToken)
     {
         var upload = new UploadRecord
@@ -87,7 +87,7 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
             ? new MemoryStream(InlineBody.Verify(stored.Id, row.InlineBody, stored.Length).ToArray())
             : new BackupBlobStream(catalog, BackupBlob.Of(row, segment, format));
 
-        // A gateway may name a blob after its key only if the blob is the current object in plaintext.
+        // A gateway backend (remote object storage) may name a blob after its object key only if the blob is the current, unencrypted object.
         var isPlain = segment.KeySalt.IsEmpty;
         var written = await blobs.WriteAsync(bucket.Name, key, content, stored.Length, isPart: !(isCurrentObject && isPlain), dataKey: null, cancellationToken);
         return isPlain

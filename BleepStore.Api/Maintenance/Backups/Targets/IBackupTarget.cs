@@ -13,7 +13,7 @@ internal interface IBackupTarget : IAsyncDisposable
     (string Bucket, string Key)? ObjectOf(string name) => null;
 
     /// <summary>Deletes the temporary files of interrupted writes. The caller must hold the target's lock.</summary>
-    /// <param name="isOwn">Selects files by the name they would have had.</param>
+    /// <param name="isOwn">Receives a temporary file's intended final name, and returns true if the file may be deleted.</param>
     ValueTask RemoveUnfinishedAsync(Func<string, bool> isOwn, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>Atomically creates or replaces a file. It is durable on return.</summary>
