@@ -4,8 +4,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// Sorts scanned items by their full keys. Long keys are stored as a prefix plus a hash. Items whose keys share their first
-/// <see cref="DynamoKeys.TruncatedLength"/> bytes arrive in hash order and are buffered until the group is complete.
+/// Builds a page of rows in key order from DynamoDB items. DynamoDB limits the length of a sort key, so a long key is shortened to its first
+/// <see cref="DynamoKeys.TruncatedLength"/> bytes plus a hash. DynamoDB therefore returns long keys with the same prefix in hash order.
+/// This class buffers those items until the prefix changes, then sorts them by their full keys.
 /// </summary>
 internal sealed class SortedPageBuilder(byte[] partition, RowKey from, RowKey to, int limit)
 {

@@ -3,7 +3,10 @@ using Grpc.Core;
 
 namespace BleepStore.Metadata.Firestore;
 
-/// <summary>Translates Firestore errors to row store faults.</summary>
+/// <summary>
+/// Converts Firestore errors to the database-independent <see cref="RowStoreException"/>, which tells the caller whether the request may
+/// have been applied and whether it is safe to retry.
+/// </summary>
 internal static class FirestoreFaults
 {
     /// <summary>Returns null if the exception is not a database error.</summary>

@@ -13,7 +13,10 @@ public enum EncryptionMode
     SseC = 3,
 }
 
-/// <summary>The encryption parameters of an object, upload or part, excluding the key that unwraps <see cref="WrappedKey"/>.</summary>
+/// <summary>
+/// The encryption parameters of an object, upload or part. Object data is encrypted with a data key, which is in turn encrypted (wrapped)
+/// with a second key. This record stores the wrapped data key but never the second key.
+/// </summary>
 /// <param name="WrappedKey">The wrapped data key. Opaque to the metadata layer.</param>
 public sealed record EncryptionRecord(EncryptionMode Mode, ReadOnlyMemory<byte> WrappedKey)
 {

@@ -106,7 +106,7 @@ internal sealed partial class IntegrityChecks
         [LoggerMessage(1232, LogLevel.Information, "{Source} found {Finding}")]
         public static partial void MinorFinding(ILogger logger, CorruptionSource source, Finding finding);
 
-        [LoggerMessage(1233, LogLevel.Information, "{Check} {State}: {Records} objects and parts, {Bytes} bytes read, {Damaged} damaged")]
+        [LoggerMessage(1233, LogLevel.Information, "{Check} ended ({State}): {Records} objects and parts checked, {Bytes} bytes read, {Damaged} unrepaired errors")]
         public static partial void Ended(ILogger logger, string check, CheckState state, long records, long bytes, long damaged);
 
         [LoggerMessage(1234, LogLevel.Error, "{Check} failed: {Reason}")]

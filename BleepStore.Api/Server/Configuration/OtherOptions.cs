@@ -9,7 +9,10 @@ internal sealed record LimitsOptions
     /// <summary>The idle time after which a multipart upload is aborted. Zero disables expiry.</summary>
     public required TimeSpan UploadLease { get; init; }
 
-    /// <summary>The maximum number of S3 connections across all listen addresses. If zero, only the open file limit restricts connections.</summary>
+    /// <summary>
+    /// The maximum number of S3 connections across all listen addresses. Zero means no configured limit. Each connection uses a file
+    /// descriptor, so the operating system's limit on open files (<c>ulimit -n</c>) still applies.
+    /// </summary>
     public required int MaxConnections { get; init; }
 
     public static LimitsOptions Read(SettingReader settings) => new()

@@ -5,7 +5,10 @@ namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
 /// The parsed <c>X-Forwarded-For</c>, <c>-Proto</c>, <c>-Host</c> and <c>-Port</c> headers or, if all are absent, <c>Forwarded</c> (RFC 7239). The
-/// two formats are never combined. A proxy that writes one format forwards the other unchanged, so a client could forge it.
+/// two formats are never combined. A proxy typically writes only one format and passes the other through unchanged, so headers in the
+/// other format could contain values forged by the client.
+/// Each proxy appends an entry to the headers. The <c>hops</c> parameters select an entry by counting from the end: 1 is the entry
+/// written by the proxy nearest to this server.
 /// </summary>
 internal sealed class ForwardedChain
 {
@@ -65,7 +68,7 @@ internal sealed class ForwardedChain
         return host.AsSpan().ContainsAny('.', ':') && IPAddress.TryParse(host, out address);
     }
 
-    // A proxy that overwrites the header leaves fewer entries than hops. The first entry then describes the client.
+    // If a proxy overwrites the header instead of appending to it, there are fewer entries than proxies. Use the first entry in that case.
     private static string? At(string[] entries, int hops) => entries.Length == 0 ? null : entries[^Math.Min(hops, entries.Length)];
 
     private static string[] Split(StringValues values)

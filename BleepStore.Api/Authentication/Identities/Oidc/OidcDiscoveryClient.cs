@@ -25,7 +25,7 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
         var issuer = new Uri(provider.Url);
         if (!settings.Allows(accountId, issuer))
         {
-            throw WebIdentityException.NoKeys("it is asked over HTTPS alone.");
+            throw WebIdentityException.NoKeys("the provider URL must use HTTPS.");
         }
 
         using var timeout = new CancellationTokenSource(FetchTimeout);
@@ -33,7 +33,7 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
         var keys = ReadConfiguration(configuration, provider);
         var isCrossOrigin = Uri.Compare(keys, issuer, UriComponents.SchemeAndServer, UriFormat.SafeUnescaped, StringComparison.OrdinalIgnoreCase) != 0;
         return isCrossOrigin && keys.Scheme != Uri.UriSchemeHttps && !settings.IsTrusted(keys)
-            ? throw WebIdentityException.NoKeys("its keys are neither at its own address nor served over HTTPS.")
+            ? throw WebIdentityException.NoKeys("jwks_uri must use HTTPS or have the same origin as the provider URL.")
             : await GetAsync(accountId, provider, keys, timeout.Token, isCrossOrigin);
     }
 
@@ -43,13 +43,13 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
         {
             using var document = JsonDocument.Parse(text);
             var (issuer, keys) = (document.RootElement.GetProperty("issuer").GetString(), document.RootElement.GetProperty("jwks_uri").GetString());
-            return issuer != provider.Url ? throw WebIdentityException.NoKeys("its discovery document is of another issuer.")
+            return issuer != provider.Url ? throw WebIdentityException.NoKeys("the issuer in the discovery document does not match the provider URL.")
                 : Uri.TryCreate(keys, UriKind.Absolute, out var url) && (url.Scheme == Uri.UriSchemeHttps || url.Scheme == Uri.UriSchemeHttp) ? url
-                : throw WebIdentityException.NoKeys("its discovery document names no address of keys.");
+                : throw WebIdentityException.NoKeys("jwks_uri in the discovery document is not an HTTP or HTTPS URL.");
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            throw WebIdentityException.NoKeys("its discovery document is none.", e);
+            throw WebIdentityException.NoKeys("the discovery document must be a JSON object with issuer and jwks_uri strings.", e);
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
             {
                 HttpStatusCode.OK => await response.Content.ReadAsStringAsync(cancellationToken),
                 >= HttpStatusCode.InternalServerError => throw Unreachable(),
-                var status => throw WebIdentityException.NoKeys($"{(int)status} is the answer to {url}."),
+                var status => throw WebIdentityException.NoKeys($"{url} returned HTTP {(int)status}."),
             };
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.SecureConnectionError)
@@ -87,7 +87,7 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConfigurationLimitExceeded)
         {
-            throw WebIdentityException.NoKeys($"a document is longer than {MaxBytes} bytes.", e);
+            throw WebIdentityException.NoKeys($"the response exceeds {MaxBytes} bytes.", e);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or InvalidOperationException)
         {
@@ -96,5 +96,5 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
     }
 
     private static WebIdentityException Unreachable(Exception? innerException = null)
-        => new(WebIdentityError.Unreachable, "The identity provider that should verify the token could not be reached.", innerException);
+        => new(WebIdentityError.Unreachable, "The identity provider could not be reached.", innerException);
 }

@@ -83,7 +83,7 @@ internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> f
     }
 
     private static WebIdentityException MissingKey(WebIdentityException? cause) => cause is null
-        ? WebIdentityException.NoKeys("it has no key of that id.")
+        ? WebIdentityException.NoKeys("no signing key matches the token's key ID (kid).")
         : new WebIdentityException(cause.Error, cause.Message, cause);
 
     private static ImmutableArray<SecurityKey> Matching(ImmutableArray<SecurityKey> keys, string? keyId)

@@ -71,7 +71,7 @@ internal sealed class WebIdentityToken
         {
             if (FindTime(claim) > seconds + skew.TotalSeconds)
             {
-                throw new WebIdentityException(WebIdentityError.Invalid, $"The token is not valid yet: its {claim} lies in the future.");
+                throw new WebIdentityException(WebIdentityError.Invalid, $"The token is not valid yet: its {claim} claim is in the future.");
             }
         }
     }
@@ -115,7 +115,7 @@ internal sealed class WebIdentityToken
     private double? FindTime(string claim)
         => !_payload.TryGetProperty(claim, out var value) ? null
             : value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var seconds) ? seconds
-            : throw new WebIdentityException(WebIdentityError.Invalid, $"The token's {claim} is no number of seconds.");
+            : throw new WebIdentityException(WebIdentityError.Invalid, $"The token's {claim} claim must be a Unix timestamp in seconds.");
 
     private static WebIdentityException Missing(string claim) => new(WebIdentityError.Invalid, $"Missing a required claim: {claim}");
 

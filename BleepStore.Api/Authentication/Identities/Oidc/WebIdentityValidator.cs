@@ -26,7 +26,7 @@ internal sealed class WebIdentityValidator(OidcDiscoveryClient documents, TimePr
         var keys = await GetKeyCache(registration.AccountId, provider).FindAsync(token.KeyId, cancellationToken);
         if (!await Signatures.IsValidAsync(token.Text, keys))
         {
-            throw new WebIdentityException(WebIdentityError.Invalid, "The signature of the token is not by its provider.");
+            throw new WebIdentityException(WebIdentityError.Invalid, "The token's signature could not be verified with the provider's signing keys.");
         }
 
         token.ValidateLifetime(time.GetUtcNow(), Skew);
@@ -68,7 +68,7 @@ internal sealed class WebIdentityValidator(OidcDiscoveryClient documents, TimePr
             }
             catch (Exception e) when (e is ArgumentException or SecurityTokenException or System.Text.Json.JsonException or FormatException)
             {
-                throw WebIdentityException.NoKeys("its key set is none.", e);
+                throw WebIdentityException.NoKeys("the response from jwks_uri is not a valid JSON Web Key Set.", e);
             }
         }
 

@@ -138,7 +138,7 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
         var policy = await GetPolicyAsync(request, cancellationToken);
         if (ManagedPolicy.FindAwsManaged(policy.Arn) is not null)
         {
-            return QueryErrors.AccessDenied.WithMessage($"Policies of AWS cannot be deleted: {policy.Arn}");
+            return QueryErrors.AccessDenied.WithMessage($"AWS managed policies cannot be deleted: {policy.Arn}");
         }
 
         return await metadata.DeleteIdentityAsync(

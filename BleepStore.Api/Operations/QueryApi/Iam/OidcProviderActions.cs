@@ -50,13 +50,13 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
         var url = request.Get("Url");
         if (!OidcNames.IsUrl(url))
         {
-            return QueryErrors.InvalidInput.WithMessage("Invalid Open ID Connect Provider URL: it must be https://, a host, and maybe a path, of at most 255 characters.");
+            return QueryErrors.InvalidInput.WithMessage("Invalid Open ID Connect Provider URL: it must have the form https://host[/path] and be at most 255 characters long.");
         }
 
         if (!settings.Allows(request.AccountId, new Uri(url)))
         {
             return QueryErrors.InvalidInput.WithMessage(
-                "Invalid Open ID Connect Provider URL: it must begin with https://, unless the provider is on this machine or the configuration names its host (auth.oidc.trusted_hosts).");
+                "Invalid Open ID Connect Provider URL: it must begin with https:// unless its host is listed in auth.oidc.trusted_hosts. The root account can also use http:// on loopback.");
         }
 
         var clientIds = request.GetStrings("ClientIDList").Select(CheckClientId).Distinct(StringComparer.Ordinal).ToImmutableArray();

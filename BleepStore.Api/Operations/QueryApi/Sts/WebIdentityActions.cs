@@ -35,7 +35,7 @@ internal sealed partial class WebIdentityActions(
 
         if (request.Find("ProviderId") is not null)
         {
-            return QueryErrors.NotImplemented.WithMessage("Only tokens of OpenID Connect providers are taken, which need no ProviderId.");
+            return QueryErrors.NotImplemented.WithMessage("ProviderId is not supported. Omit it and use an OpenID Connect ID token.");
         }
 
         try

@@ -58,5 +58,5 @@ internal static class WebIdentityClaims
             && !tag.Key.StartsWith("aws:", StringComparison.OrdinalIgnoreCase);
 
     private static WebIdentityException Rejected(string what)
-        => new(WebIdentityError.Rejected, $"The token asks for a session whose {what} no session can have.");
+        => new(WebIdentityError.Rejected, $"The token's {what} claim is invalid.");
 }
