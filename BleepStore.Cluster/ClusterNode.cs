@@ -18,6 +18,7 @@ namespace BleepStore.Cluster;
 internal sealed class ClusterNode : IAsyncDisposable
 {
     private static readonly TimeSpan MembershipPollInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PeerStorageTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ClusterSettings _settings;
     private readonly ClusterCertificates _certificates;
@@ -69,8 +70,31 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
     public static bool IsNew(ClusterSettings settings) => settings.Etcd is null ? EtcdProcess.IsNew(settings) : ExternalEtcdMembership.IsNew(settings);
 
-    /// <summary>True if this node knows of other nodes, from which it can refill empty storage.</summary>
-    public bool HasPeers => !PeerRegistry.GetPeers(_settings).IsEmpty;
+    /// <summary>Waits until a peer serves its storage, so that this node can refill an empty disk. Returns false if none does in time.</summary>
+    public async Task<bool> WaitForPeerStorageAsync(TimeProvider time, CancellationToken cancellationToken)
+    {
+        var started = time.GetTimestamp();
+        while (time.GetElapsedTime(started) < PeerStorageTimeout && PeerRegistry.GetPeers(_settings) is { IsEmpty: false } peers)
+        {
+            foreach (var peer in peers)
+            {
+                using var client = new PeerClient(peer, _certificates, time);
+                try
+                {
+                    await client.FindLengthAsync(default, cancellationToken);
+                    return true;
+                }
+                catch (HttpRequestException)
+                {
+                    // The peer is down, still starting, or waiting for the same reason.
+                }
+            }
+
+            await Task.Delay(MembershipPollInterval, time, cancellationToken);
+        }
+
+        return false;
+    }
 
     /// <summary>Marks a stopped node to restart as a single-node cluster.</summary>
     /// <exception cref="ClusterChangeException">The node has no cluster metadata.</exception>

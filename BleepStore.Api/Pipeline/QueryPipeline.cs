@@ -186,6 +186,7 @@ internal sealed partial class QueryPipeline(
 
     private static QueryError ToQueryError(S3Error error) => error.Status switch
     {
+        403 => QueryErrors.AccessDenied.WithMessage(error.Message),
         503 => QueryErrors.ServiceUnavailable,
         >= 500 => QueryErrors.InternalFailure,
 

@@ -72,6 +72,12 @@ internal sealed class PeerClient : IDisposable
     {
         using var request = new HttpRequestMessage(HttpMethod.Head, $"{PeerProtocol.Blobs}/{id}");
         using var response = await SendAsync(request, cancellationToken);
+        if (response.StatusCode != HttpStatusCode.NotFound)
+        {
+            // A peer that is starting or failing may still have the blob.
+            response.EnsureSuccessStatusCode();
+        }
+
         return response.Headers.TryGetValues(PeerProtocol.LengthHeader, out var values) ? long.Parse(values.First(), CultureInfo.InvariantCulture) : null;
     }
 

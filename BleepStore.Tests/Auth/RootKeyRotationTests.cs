@@ -53,6 +53,7 @@ public sealed class RootKeyRotationTests : IDisposable
         }
 
         Directory.GetFiles(_directory.Path, "root.key*").ShouldBe([KeyFile], "the old key is gone once a start has seen that nothing needs it");
+        (await File.ReadAllTextAsync(Path.Join(_directory.Path, $"retired-{RootKey.Parse(before, "the test").Id}.key"), Token)).ShouldBe(before);
         await NothingIsWrappedByAsync(RootKey.Parse(before, "the test"));
     }
 

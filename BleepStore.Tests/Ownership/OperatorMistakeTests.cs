@@ -1,9 +1,11 @@
 using System.Net;
 using Amazon.S3;
+using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
+using BleepStore.Tests.QueryApi;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Ownership;
@@ -180,6 +182,20 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_missing_blob_degrades_health_until_a_scrub_finds_no_errors()
+    {
+        await _store.StartAsync();
+        await _store.PutAsync("key", Body);
+        File.Delete(Directory.GetFiles(_store.Objects, $"{(await _store.ListBlobsAsync())[0]}", SearchOption.AllDirectories)[0]);
+        await Should.ThrowAsync<AmazonS3Exception>(() => _store.ShouldHaveAsync("key", Body));
+        (await _store.GetHealthAsync()).ShouldBe("degraded");
+
+        await _store.PutAsync("key", Body);
+        _store.Server.Services.GetRequiredService<IntegrityChecks>().TryStartScrub(bytesPerSecond: 0, withChecksums: false, fromStart: true).ShouldNotBeNull();
+        await TestTimeout.UntilAsync(async () => await _store.GetHealthAsync() == "ok");
+    }
+
+    [Fact]
     public async Task A_mistyped_prefix_at_a_provider_is_rejected()
     {
         await using var provider = await TestServer.StartAsync(_ => { });
@@ -210,6 +226,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
         (await _store.GetHealthAsync()).ShouldBe("ok");
         (await Should.ThrowAsync<AmazonS3Exception>(() => _store.PutAsync("other", new byte[5000]))).StatusCode.ShouldBe(HttpStatusCode.Forbidden);
         (await Should.ThrowAsync<AmazonS3Exception>(() => _store.DeleteAsync("key"))).Message.ShouldContain("read-only");
+        (await new QueryClient(_store.Server).IamAsync("CreateUser", ("UserName", "new"))).Status.ShouldBe(403);
         (await _store.RunAsync("key", "rotate")).Output.ShouldContain("read-only");
         (await _store.ListBlobsAsync()).Count.ShouldBe(1);
         await _store.StopAsync();

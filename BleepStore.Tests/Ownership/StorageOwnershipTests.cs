@@ -49,6 +49,16 @@ public sealed class StorageOwnershipTests : IAsyncLifetime
         (await ownership.VerifyAsync(Token)).ShouldBe(isRemote);
     }
 
+    [Theory]
+    [InlineData("storage", false)]
+    [InlineData("a copy of the storage", true)]
+    public async Task A_clone_of_an_external_database_owns_only_its_own_copy_of_local_storage(string storage, bool owns)
+    {
+        await StartAsync(Local);
+        var clone = await StartAsync(new OwnershipSettings(new DatabaseIdentity("clone", Path: null), storage));
+        (await clone.VerifyAsync(Token)).ShouldBe(owns);
+    }
+
     [Fact]
     public async Task Stale_metadata_without_a_token_stays_a_mismatch_after_its_first_start()
     {

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Maintenance.Integrity;
 /// Runs integrity checks in a running server: scrub, which verifies all object data, and fsck, which compares metadata with storage. At
 /// most one of each runs at a time. A stopped scrub resumes from an in-memory checkpoint, which does not survive a restart.
 /// </summary>
-internal sealed partial class IntegrityChecks
+internal sealed partial class IntegrityChecks : IHealthCondition
 {
     private readonly IMetadataStore _metadata;
     private readonly IObjectStorage _storage;
@@ -19,6 +19,8 @@ internal sealed partial class IntegrityChecks
     private readonly TimeProvider _time;
     private readonly CorruptionCounters _corruption;
     private readonly ILogger<IntegrityChecks> _logger;
+    private long _errorsAtScrubStart;
+    private long _clearedErrors;
 
     public IntegrityChecks(
         IMetadataStore metadata,
@@ -46,6 +48,15 @@ internal sealed partial class IntegrityChecks
     /// <summary>The blob after which the next scrub resumes, or null to start from the beginning.</summary>
     public BlobId? ScrubbedUpTo { get; private set; }
 
+    public string Name => "object_data";
+
+    private long Errors => Enum.GetValues<CorruptionSource>().Sum(_corruption.GetCount);
+
+    /// <summary>Reports corrupt or missing object data until a complete scrub finds none.</summary>
+    public string? FindProblem() => Errors > Interlocked.Read(ref _clearedErrors)
+        ? "Object data is corrupt or missing; the log names the objects. Restore or delete them, then run POST /admin/scrub to clear this status."
+        : null;
+
     /// <summary>Starts a scrub. Returns null if one is already running.</summary>
     /// <param name="bytesPerSecond">The read rate limit, or 0 for unlimited.</param>
     /// <param name="withChecksums">True to compare MD5 and stored checksum too.</param>
@@ -53,8 +64,14 @@ internal sealed partial class IntegrityChecks
     public CheckRun? TryStartScrub(long bytesPerSecond, bool withChecksums, bool fromStart) => Scrub.TryStart(async (run, cancellationToken) =>
     {
         var settings = new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value);
+        if (fromStart || ScrubbedUpTo is null)
+        {
+            _errorsAtScrubStart = Errors;
+        }
+
         await new Scrubber(_metadata, _reader, _readers, _time).RunAsync(settings, run, blob => ScrubbedUpTo = new BlobId(blob), cancellationToken);
         (ScrubbedUpTo, LastScrubbed) = (null, _time.GetUtcNow());
+        Interlocked.Exchange(ref _clearedErrors, _errorsAtScrubStart);
     });
 
     /// <summary>Starts a read-only fsck. Returns null if one is already running.</summary>

@@ -16,7 +16,7 @@ internal readonly record struct OwnershipToken(long Generation, string? Nonce)
 }
 
 /// <summary>Identifies a database independently of its contents, so that a copy has a different identity.</summary>
-/// <param name="Id">Changes when the database is copied, but not on failover. Null when the storage is local.</param>
+/// <param name="Id">Differs in a copy of the database, but not after a failover. Null for an embedded database with local storage.</param>
 /// <param name="Path">The canonical path of an embedded database; null for an external one.</param>
 internal sealed record DatabaseIdentity(string? Id, string? Path);
 

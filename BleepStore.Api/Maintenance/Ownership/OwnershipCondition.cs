@@ -11,5 +11,5 @@ internal sealed class OwnershipCondition(StorageOwnership ownership) : IHealthCo
     public string? FindProblem() => ownership.Mismatch is null
         ? null
         : "The metadata does not match the storage, so nothing is deleted from storage. "
-            + "Run 'bleepstore storage status' for the cause and 'bleepstore storage claim' to confirm ownership.";
+            + "Run 'bleepstore storage status' for the cause. Run 'bleepstore storage claim' only if this metadata is the one to keep.";
 }

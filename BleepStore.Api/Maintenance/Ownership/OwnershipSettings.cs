@@ -44,7 +44,7 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
             return null;
         }
 
-        if (IsRemote && marker.Database.Id != Database.Id)
+        if ((IsRemote || (ReplicaOf is null && marker.Storage == Storage)) && marker.Database.Id != Database.Id)
         {
             return $"The storage belongs to another database ({marker.Database.Path ?? marker.Database.Id}).";
         }

@@ -13,7 +13,8 @@ namespace BleepStore.Api.Maintenance.Presence;
 /// longer commit writes. Its leadership lease expires before the eviction. A standalone server is always the leader and sends no
 /// heartbeats.
 /// </summary>
-internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger) : BackgroundService
+internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger)
+    : BackgroundService, IHealthCondition
 {
     /// <summary>The time without a heartbeat after which a server is evicted.</summary>
     public static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(30);
@@ -30,6 +31,13 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
 
     /// <summary>True while this server holds the exclusive maintenance lease.</summary>
     public bool IsLeader => !metadata.IsShared || (_isLeader && time.GetElapsedTime(Interlocked.Read(ref _reportedAt)) < LeaseDuration);
+
+    public string Name => "metadata_writes";
+
+    /// <summary>A heartbeat is a commit, so missed heartbeats reveal a database that still serves reads but rejects writes.</summary>
+    public string? FindProblem() => Interlocked.Read(ref _reportedAt) is not 0 and var committedAt && time.GetElapsedTime(committedAt) > 3 * Interval
+        ? "The server cannot commit to the metadata database. Check that the database is reachable, is the primary, and is not read-only."
+        : null;
 
     /// <summary>Starts the work each time this server becomes the leader, and cancels it when leadership is lost.</summary>
     public async Task RunWhileLeaderAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken)

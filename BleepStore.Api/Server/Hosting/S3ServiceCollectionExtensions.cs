@@ -104,6 +104,7 @@ internal static class S3ServiceCollectionExtensions
     {
         // The heartbeat must start first and stop last, because the other services write to the store.
         services.AddSingleton<Heartbeat>();
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<Heartbeat>());
         services.AddHostedService(provider => provider.GetRequiredService<Heartbeat>());
         services.TryAddSingleton(provider => StorageOwnership.Untracked(provider.GetRequiredService<IMetadataStore>()));
         services.AddSingleton<IHealthCondition, OwnershipCondition>();
@@ -139,6 +140,7 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton<AccessLogDelivery>();
         services.AddHostedService(provider => provider.GetRequiredService<AccessLogDelivery>());
         services.TryAddSingleton<IntegrityChecks>();
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<IntegrityChecks>());
         return services;
     }
 }

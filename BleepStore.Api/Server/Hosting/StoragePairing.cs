@@ -3,6 +3,7 @@ using System.Text;
 using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
+using BleepStore.Cluster;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
@@ -17,6 +18,9 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
 
     /// <summary>True if empty storage is acceptable even though the metadata references blobs.</summary>
     public bool AcceptsEmptyStorage { get; init; }
+
+    /// <summary>The local cluster node, which may start with an empty disk if a peer can refill it.</summary>
+    public ClusterNode? Cluster { get; init; }
 
     public bool IsReadOnly { get; init; }
 
@@ -44,7 +48,12 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         var mustExist = !backends.IsEmpty && !AcceptsEmptyStorage && storage.Backend != StorageBackend.Memory;
         if (mustExist && !storage.IsRemote && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
         {
-            throw EmptyStorage();
+            if (Cluster is null || !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
+            {
+                throw EmptyStorage();
+            }
+
+            mustExist = false;
         }
 
         var storageFactory = await open();
@@ -86,8 +95,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         + "If the storage is permanently lost, restore a backup, or run 'bleepstore storage claim --offline --force' to continue without it.");
 
     private async Task<DatabaseIdentity> IdentifyAsync(MetadataOptions database, CancellationToken cancellationToken) => new(
-        !options.Storage.IsRemote ? null
-            : database.Directory is { } directory ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Location)}"
+        database.Directory is { } directory ? (options.Storage.IsRemote ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Location)}" : null)
             : metadata is SharedMetadataStore shared ? await shared.ReadIdentityAsync(cancellationToken)
             : null,
         database.IsOnDisk ? CanonicalPath.Of(database.Location) : null);

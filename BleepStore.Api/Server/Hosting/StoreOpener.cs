@@ -154,8 +154,7 @@ internal static class StoreOpener
             }
 
             await RequireCompleteAsync(metadata, options, cancellationToken);
-            var canRefill = cluster is { HasPeers: true } && !options.Storage.IsRemote;
-            var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = canRefill, IsClusterConversion = conversion is not null };
+            var pairing = new StoragePairing(options, metadata, environment) { Cluster = cluster, IsClusterConversion = conversion is not null };
             storageFactory = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
             // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
             var storeId = metadata.IsDurable ? metadata.StoreId : storageFactory.StoreId ?? metadata.StoreId;

@@ -102,7 +102,16 @@ internal static class RootKeyFile
     {
         try
         {
-            Write(path + PreviousSuffix, File.ReadAllText(path, Encoding.ASCII).Trim());
+            var current = Read(path) ?? throw new FileNotFoundException("The file does not exist.");
+
+            // Existing backups need the old key, so a copy stays until the operator deletes it. The server never loads that copy.
+            var retired = Path.Join(Path.GetDirectoryName(path), $"retired-{current.Id}.key");
+            if (!File.Exists(retired))
+            {
+                Write(retired, current.ToHex());
+            }
+
+            Write(path + PreviousSuffix, current.ToHex());
             File.Move(path + NextSuffix, path, overwrite: true);
             SyncDirectoryOf(path);
         }

@@ -1,11 +1,13 @@
+using BleepStore.Api.Maintenance;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata.Servers;
+using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
 
 namespace BleepStore.Tests.Ownership;
 
-/// <summary>Storage ownership with a real PostgreSQL server.</summary>
-public sealed class PostgresCloneTests
+/// <summary>Operator mistakes with a real PostgreSQL server.</summary>
+public sealed class PostgresMistakeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -46,5 +48,26 @@ public sealed class PostgresCloneTests
             (await server.RunSuccessfullyAsync("storage", "status")).ShouldContain("\"owned\": true");
             await server.ShouldHaveAsync("key", new byte[50_000]);
         }
+    }
+
+    [Fact]
+    public async Task A_database_that_rejects_writes_degrades_health()
+    {
+        await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
+        await using var server = await TestServer.StartAsync(options =>
+        {
+            options.IsDurable = true;
+            options.Variables["BLEEPSTORE_ROOT_KEY"] = new string('a', 64);
+            options.Set("metadata.engine", "postgres").Set("metadata.postgres.connection_string", postgres.ConnectionString);
+        });
+        await using var source = NpgsqlDataSource.Create(postgres.ConnectionString);
+        foreach (var sql in new[] { "ALTER SYSTEM SET default_transaction_read_only = on", "SELECT pg_reload_conf()" })
+        {
+            await using var command = source.CreateCommand(sql);
+            await command.ExecuteNonQueryAsync(Token);
+        }
+
+        var heartbeat = server.Services.GetServices<IHealthCondition>().Single(condition => condition.Name == "metadata_writes");
+        await TestTimeout.UntilAsync(() => heartbeat.FindProblem() is not null);
     }
 }
