@@ -54,8 +54,8 @@ internal static class MetadataStoreFactory
             MetadataEngine.Local => OpenLocalAsync(options),
             MetadataEngine.Postgres => OpenPostgresAsync(options.Postgres, cancellationToken),
             MetadataEngine.DynamoDb => OpenDynamoDbAsync(options.DynamoDb, environment, cancellationToken),
-            MetadataEngine.Firestore => OpenFirestoreAsync(options.Firestore, environment),
-            MetadataEngine.Cosmos => OpenCosmosAsync(options.Cosmos, cancellationToken),
+            MetadataEngine.Firestore => RuntimeFeature.IsDynamicCodeSupported ? OpenFirestoreAsync(options.Firestore, environment) : throw NotInNativeBinary("firestore"),
+            MetadataEngine.Cosmos => RuntimeFeature.IsDynamicCodeSupported ? OpenCosmosAsync(options.Cosmos, cancellationToken) : throw NotInNativeBinary("cosmos"),
             MetadataEngine.Etcd => OpenEtcdAsync(options.Etcd, environment.Time, node, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(options), options.Engine, "Unsupported metadata engine."),
         };
@@ -96,7 +96,6 @@ internal static class MetadataStoreFactory
     [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
     private static ValueTask<IRowStore> OpenFirestoreAsync(FirestoreMetadataOptions options, HostEnvironmentValues environment)
     {
-        RequireDynamicCode("firestore");
         var emulator = environment.Variables.GetValueOrDefault(FirestoreMetadataOptions.EmulatorVariable);
         var credentials = GcpStorageOptions.FindCredentialsFile(options.CredentialsFile, isGoogle: string.IsNullOrEmpty(emulator), environment.Variables);
         if (credentials is null && string.IsNullOrEmpty(emulator))
@@ -110,7 +109,6 @@ internal static class MetadataStoreFactory
 
     private static async ValueTask<IRowStore> OpenCosmosAsync(CosmosDbOptions options, CancellationToken cancellationToken)
     {
-        RequireDynamicCode("cosmos");
         try
         {
             return await CosmosRowStore.OpenAsync(new CosmosOptions(options.ConnectionString!, options.Database, options.Container), cancellationToken);
@@ -128,12 +126,7 @@ internal static class MetadataStoreFactory
                 ? ClusterNode.OpenRowsForCommand(cluster, time)
                 : await EtcdRowStore.OpenAsync(options.External!, time, cancellationToken));
 
-    // The Firestore and Cosmos DB SDKs require dynamic code. Native AOT trims the code that follows this check.
-    private static void RequireDynamicCode(string engine)
-    {
-        if (!RuntimeFeature.IsDynamicCodeSupported)
-        {
-            throw new StartException(ExitCodes.Usage, $"metadata.engine {engine} is not available in the native binary. Use the .NET tool or the container image.");
-        }
-    }
+    // The Google and Cosmos DB SDKs require dynamic code. Native AOT removes them only if the calling method itself checks for it.
+    private static StartException NotInNativeBinary(string engine)
+        => new(ExitCodes.Usage, $"metadata.engine {engine} is not available in the native binary. Use the .NET tool or the container image.");
 }
