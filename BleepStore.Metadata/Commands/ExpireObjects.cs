@@ -98,15 +98,16 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 : new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // A delete marker expires only if its key has no other versions. Any version written since the rules were evaluated would be newer, so it is
-        // enough to check that the delete marker is still the newest.
+        // A delete marker expires only if its key has no other versions. It had none when the rules were evaluated, and any version
+        // written since would be newer, so it is enough to check that the delete marker is still the newest.
         var version = transaction.FindVersion(BucketId, key, order);
         if (version is null || isNewest != (expiration.Kind == ExpirationKind.Marker) || !version.Tags.SequenceEqual(expiration.Version.Tags))
         {
             return new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // Recount, because newer versions may have been deleted. Without a current object, the count includes the latest delete marker.
+        // Recount, because newer versions may have been deleted. If the key has no current object, its current version is a delete
+        // marker. CountNewerVersions includes that marker but KeptNewer does not, so add one.
         var needed = expiration.KeptNewer + (current is null ? 1 : 0);
         if (expiration.KeptNewer > 0 && transaction.CountNewerVersions(BucketId, key, order, needed) < needed)
         {

@@ -2,7 +2,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>Binary encoding for <see cref="DeadLetter"/>. The sequence and ordinal are stored in the row key.</summary>
+/// <summary>
+/// Binary encoding for <see cref="DeadLetter"/>. The sequence identifies the command that caused the event, and the ordinal distinguishes
+/// that command's events. Both are stored in the row key, so they are not encoded here.
+/// </summary>
 internal static class DeadLetterEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, DeadLetter record)

@@ -16,7 +16,10 @@ internal readonly record struct OwnershipToken(long Generation, string? Nonce)
 }
 
 /// <summary>Identifies a database independently of its contents, so that a copy has a different identity.</summary>
-/// <param name="Id">Differs in a copy of the database, but not after a failover. Null for an embedded database with local storage.</param>
+/// <param name="Id">
+/// The database instance ID. A copy of the database has a different ID, but a failover does not change it. Null if the database is embedded
+/// and object data is stored locally.
+/// </param>
 /// <param name="Path">The canonical path of an embedded database; null for an external one.</param>
 internal sealed record DatabaseIdentity(string? Id, string? Path);
 
