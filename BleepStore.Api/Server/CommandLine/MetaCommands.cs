@@ -17,7 +17,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
     private readonly Option<bool> _credentials = new("--include-credentials") { Description = "Include, in plain text, the secret access keys and the root key that encrypts stored secrets" };
     private readonly Option<string?> _tables = new("--tables") { Description = $"Comma-separated tables to export: {string.Join(", ", MetadataExport.Sections)} (default: all)", HelpName = "NAMES" };
 
-    public Command Create() => new("meta", "Move metadata between engines. Object data is not copied.")
+    public Command Create() => new("meta", "Move metadata between database engines. Object data is not copied.")
     {
         cli.CreateConfigured("export", "Export metadata as JSON. Stop the server first unless it uses a shared database.", [_file, _credentials, _tables], ExportAsync),
         new MetaImportCommand(cli).Create(),
