@@ -3,9 +3,9 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the head (the row of store-wide state), which
-/// makes every commit log the row keys it changes. After copying all rows, the copier rereads the logged keys until few remain, then briefly pauses
-/// writers to finish.
+/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the head (the row of store-wide state), and
+/// from then on every commit adds the keys of its changed rows to a change log. After copying all rows, the copier rereads the changed rows in rounds
+/// until few changes remain. It then briefly pauses writers while it copies the last changes.
 /// </summary>
 #pragma warning disable CA1001 // The caller owns and disposes the copy.
 internal sealed class RowCopier(IRowStore store, RowStoreRetryPolicy retries, TimeProvider time, long id)
@@ -116,7 +116,7 @@ internal sealed class RowCopier(IRowStore store, RowStoreRetryPolicy retries, Ti
         }
     }
 
-    /// <summary>Rereads the keys in new change log rows and returns their count.</summary>
+    /// <summary>Rereads the rows that have changed since the last call, according to the change log. Returns the number of changed rows.</summary>
     private async ValueTask<int> CatchUpAsync(CancellationToken cancellationToken)
     {
         var changed = new HashSet<RowKey>();
