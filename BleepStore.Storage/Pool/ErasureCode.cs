@@ -1,0 +1,44 @@
+using System.Globalization;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// The number of data and parity shards of a blob, written as <c>4+2</c>. Any <paramref name="Data"/> shards restore the blob. With one data
+/// shard, every shard is a full replica.
+/// </summary>
+internal readonly record struct ErasureCode(int Data, int Parity)
+{
+    public const int MaxData = 16;
+    public const int MaxParity = 6;
+
+    /// <summary>The largest blob that is replicated instead of split. Splitting it would add more I/O operations than the saved space is worth.</summary>
+    public const int ReplicationThreshold = 256 * 1024;
+
+    public int Width => Data + Parity;
+
+    /// <summary>The replicating code that survives as many lost disks as this one.</summary>
+    public ErasureCode Replicas => new(1, Parity);
+
+    public static bool TryParse(ReadOnlySpan<char> text, out ErasureCode code)
+    {
+        code = default;
+        if (text.IndexOf('+') is not (> 0 and var plus)
+            || !int.TryParse(text[..plus].Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var data)
+            || !int.TryParse(text[(plus + 1)..].Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var parity)
+            || data is < 1 or > MaxData || parity > MaxParity)
+        {
+            return false;
+        }
+
+        code = new ErasureCode(data, parity);
+        return true;
+    }
+
+    /// <summary>Returns the code for a blob of the given length, which may be unknown.</summary>
+    public ErasureCode For(long? length) => length <= ReplicationThreshold ? Replicas : this;
+
+    /// <summary>Returns the length of each shard. The last stripe is split evenly and padded with zeros.</summary>
+    public long ShardLength(long blobLength) => (blobLength + Data - 1) / Data;
+
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Data}+{Parity}");
+}

@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The result of reading a whole shard.</summary>
+internal enum ShardState
+{
+    Intact,
+    Corrupt,
+    Missing,
+}
+
+/// <summary>The latest known state of a disk.</summary>
+/// <param name="Node">The ID of the cluster node, or empty outside a cluster.</param>
+/// <param name="Path">The disk's directory on its node.</param>
+internal sealed record DiskStatus(string Node, string Path)
+{
+    /// <summary>The node's zone, or null.</summary>
+    public string? Zone { get; init; }
+
+    /// <summary>Identifies the device within its node. Directories on one device have the same value.</summary>
+    public string Device { get; init; } = "";
+
+    /// <summary>The reason why the disk is offline, or null if it is online.</summary>
+    public string? Problem { get; init; }
+
+    public long TotalBytes { get; init; }
+
+    /// <summary>The space that shards may still use, which excludes the reserve set by <c>storage.min_free</c>.</summary>
+    public long AvailableBytes { get; init; }
+
+    /// <summary>True if the directory was a node's only storage before the pool existed, and may hold blobs of the local backend.</summary>
+    public bool HasLegacyBlobs { get; init; }
+
+    /// <summary>The disk that this one replaced in the same directory, if known. The pool gives that disk up without waiting.</summary>
+    public DiskId Replaces { get; init; }
+
+    public bool IsOnline => Problem is null;
+}
+
+/// <summary>
+/// Stores shards on one disk of this node or of a peer. All members are thread-safe. An offline, hung or unreachable disk throws
+/// <see cref="StorageUnavailableException"/> within a bounded time, and never reports a shard as missing.
+/// </summary>
+internal interface IDisk
+{
+    DiskId Id { get; }
+
+    /// <summary>Returns at once, without I/O.</summary>
+    DiskStatus Status { get; }
+
+    /// <summary>Durably stores a shard and returns its <see cref="Shard.Locator"/>. Nothing is stored unless the content ends without an error.</summary>
+    /// <param name="length">The shard's length, or null if unknown.</param>
+    /// <param name="isRepair">True if the shard may already exist. An existing file is then replaced after the new one is synced.</param>
+    /// <exception cref="StorageFullException">The shard would use the reserved space.</exception>
+    ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken);
+
+    /// <summary>Opens a range of a shard, or returns null if the disk does not hold it. The stream returns only verified data.</summary>
+    /// <exception cref="BlobCorruptException">A frame is corrupt or unreadable. The stream throws this after returning all earlier frames.</exception>
+    ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken);
+
+    /// <summary>Reads a whole shard on the disk's own node.</summary>
+    ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken);
+
+    /// <summary>Durably deletes a shard. Succeeds if the disk does not hold it.</summary>
+    ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken);
+
+    IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken);
+}
+
+/// <summary>A disk of this node.</summary>
+internal interface ILocalDisk : IDisk
+{
+    /// <summary>
+    /// Makes <see cref="IDisk.VerifyAsync"/> and repair writes of a shard wait until the result is disposed. Deletion does not wait. The holder can
+    /// therefore check that a shard is surplus and delete it, without a repair relying on the shard in between.
+    /// </summary>
+    ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken);
+}
+
+/// <summary>The disks that this process can reach or has reached. It owns them.</summary>
+internal interface IDiskSet : IAsyncDisposable
+{
+    /// <summary>A snapshot that includes offline disks whose IDs are known. The same array is returned until a disk is added or removed.</summary>
+    ImmutableArray<IDisk> Disks { get; }
+
+    /// <summary>The IDs of all cluster members, including this node. A single empty ID outside a cluster.</summary>
+    ImmutableArray<string> Nodes { get; }
+}

@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>What the metadata records about a blob.</summary>
+/// <param name="IsOwned">True if the blob has an owner row, which exists from the blob's commit until its garbage collection.</param>
+/// <param name="Blob">The blob's current location, or null if no version or part uses it. Its length is that of the stored data.</param>
+internal readonly record struct CatalogEntry(bool IsOwned, StoredBlob? Blob);
+
+/// <summary>A queued request to delete a shard that its blob no longer needs.</summary>
+/// <param name="Time">The time at which the request was queued.</param>
+internal readonly record struct ShardRelease(DiskId Disk, Shard Shard, DateTimeOffset Time);
+
+/// <summary>The pool's view of the metadata. Every read sees all acknowledged changes, and listings are ordered and paged.</summary>
+internal interface IPoolCatalog
+{
+    /// <summary>Returns the serialized pool map, or null if there is none.</summary>
+    ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Compares and swaps the pool map. Once this returns true, every blob committed with another epoch in its locator is queued for repair, and
+    /// every blob committed earlier is visible to <see cref="ListBlobsAsync"/>.
+    /// </summary>
+    ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken);
+
+    ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken);
+
+    /// <summary>Examines up to <paramref name="limit"/> owner rows and returns the blobs that are in use. The cursor is null after the last page.</summary>
+    ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Replaces a blob's locator, sets its backend to the pool and queues the releases, in one transaction. The blob leaves the repair queue if
+    /// the new locator has the current epoch, and otherwise enters it. Returns false and changes nothing if the blob is not in use or its
+    /// backend or locator differs from <paramref name="expected"/>.
+    /// </summary>
+    ValueTask<bool> RelocateAsync(StoredBlob expected, string locator, ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
+
+    /// <summary>Lists the repair queue by blob ID. Each entry has the blob's latest locator and its approximate length.</summary>
+    ValueTask<ImmutableArray<StoredBlob>> ListRepairsAsync(BlobId? after, int limit, CancellationToken cancellationToken);
+
+    /// <summary>Removes a blob from the repair queue, unless the blob is in use.</summary>
+    ValueTask ForgetRepairAsync(BlobId blob, CancellationToken cancellationToken);
+
+    /// <summary>Queues releases. An entry for the same disk, shard ID and locator is replaced.</summary>
+    ValueTask AddReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
+
+    ValueTask<ImmutableArray<ShardRelease>> ListReleasesAsync(DiskId disk, Shard? after, int limit, CancellationToken cancellationToken);
+
+    /// <summary>Removes the entries whose times have not changed.</summary>
+    ValueTask RemoveReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
+}

@@ -1,0 +1,96 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The location of one shard of a blob.</summary>
+/// <param name="Disk">The disk, or none if the shard is missing.</param>
+/// <param name="Locator">The position in a pack, or empty for a separate file.</param>
+/// <param name="IsSuspect">True if the shard may be absent or corrupt. Its intact frames are still used.</param>
+internal readonly record struct Slot(DiskId Disk, string Locator, bool IsSuspect = false)
+{
+    public static Slot Missing => new(default, "");
+
+    public bool IsMissing => Disk.IsNone;
+
+    public bool IsConfirmed => !IsMissing && !IsSuspect;
+}
+
+/// <summary>
+/// Lists the disks that hold a blob's shards. It is stored as the blob's locator, in the form <c>epoch:revision:data shards:slot,slot,…</c>.
+/// A slot is empty or <c>[?]disk[@pack locator]</c>, where the question mark means suspect.
+/// </summary>
+/// <param name="DataShards">The number of slots that hold data. The remaining slots hold parity.</param>
+internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
+{
+    /// <summary>The <see cref="StoredBlob.Backend"/> of blobs whose locator is a placement.</summary>
+    public const string BackendName = "pool";
+
+    /// <summary>
+    /// The epoch of the pool map that the placement satisfies, or 0 if it needs repair. The metadata queues a repair for every locator that is
+    /// committed with another epoch than the current one.
+    /// </summary>
+    public long Epoch { get; init; }
+
+    /// <summary>Increases with every change, so that a compare-and-swap never mistakes a later placement for an earlier one.</summary>
+    public long Revision { get; init; }
+
+    public ErasureCode Code => new(DataShards, Slots.Length - DataShards);
+
+    /// <exception cref="BlobCorruptException">The locator is malformed.</exception>
+    public static Placement Parse(BlobId blob, string locator)
+    {
+        if (locator.Split(':') is not [var epochText, var revisionText, var dataText, var slotsText]
+            || !long.TryParse(epochText, NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
+            || !long.TryParse(revisionText, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+            || !int.TryParse(dataText, NumberStyles.None, CultureInfo.InvariantCulture, out var data))
+        {
+            throw Malformed();
+        }
+
+        var slots = ImmutableArray.CreateBuilder<Slot>(slotsText.AsSpan().Count(',') + 1);
+        foreach (var range in slotsText.AsSpan().Split(','))
+        {
+            slots.Add(ParseSlot(slotsText.AsSpan(range)) ?? throw Malformed());
+        }
+
+        return data is >= 1 and <= ErasureCode.MaxData && data <= slots.Count && (data == 1 || slots.Count - data <= ErasureCode.MaxParity)
+            ? new Placement(data, slots.MoveToImmutable()) { Epoch = epoch, Revision = revision }
+            : throw Malformed();
+
+        BlobCorruptException Malformed() => new(blob, $"{locator} is not a valid pool locator");
+    }
+
+    /// <summary>Returns the shard in a slot.</summary>
+    public Shard ShardAt(int index, BlobId blob, long blobLength) => new(Shard.IdOf(blob, Code, index), Slots[index].Locator, Code.ShardLength(blobLength));
+
+    public override string ToString()
+    {
+        var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"{Epoch}:{Revision}:{DataShards}:");
+        foreach (var slot in Slots)
+        {
+            if (!slot.IsMissing)
+            {
+                text.Append(slot.IsSuspect ? "?" : "").Append(slot.Disk.ToString()).Append(slot.Locator.Length > 0 ? "@" : "").Append(slot.Locator);
+            }
+
+            text.Append(',');
+        }
+
+        return text.ToString(0, text.Length - 1);
+    }
+
+    private static Slot? ParseSlot(ReadOnlySpan<char> text)
+    {
+        if (text.IsEmpty)
+        {
+            return Slot.Missing;
+        }
+
+        var isSuspect = text[0] == '?';
+        text = isSuspect ? text[1..] : text;
+        var at = text.IndexOf('@');
+        return DiskId.TryParse(at < 0 ? text : text[..at], out var disk) ? new Slot(disk, at < 0 ? "" : text[(at + 1)..].ToString(), isSuspect) : null;
+    }
+}

@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The role of a disk in the pool. The names are persisted.</summary>
+internal enum DiskState
+{
+    /// <summary>Receives new shards.</summary>
+    Active,
+
+    /// <summary>Its shards are moving to other disks.</summary>
+    Draining,
+
+    /// <summary>No blob needs it, so it can be removed.</summary>
+    Drained,
+
+    /// <summary>It was offline for too long or was replaced. Its shards are rebuilt on other disks.</summary>
+    Failed,
+}
+
+/// <summary>A disk as operators see it. The status of a disk that no node reports is offline and has the last known location.</summary>
+internal sealed record DiskReport(DiskId Id, DiskState State, DiskStatus Status);
+
+/// <summary>The failures that blobs written now survive.</summary>
+/// <param name="Disks">The number of disk directories that can be lost.</param>
+/// <param name="Devices">The number of devices that can be lost. Lower than <paramref name="Disks"/> if directories share a device.</param>
+internal readonly record struct FailureTolerance(int Disks, int Devices, int Nodes, int Zones);
+
+/// <summary>The number and total length of some blobs.</summary>
+internal readonly record struct BlobTally(long Blobs, long Bytes)
+{
+    public BlobTally Add(long length) => new(Blobs + 1, Bytes + length);
+}
+
+/// <summary>The state of the pool.</summary>
+/// <param name="Code">The code for new blobs above <see cref="ErasureCode.ReplicationThreshold"/>.</param>
+internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, ImmutableArray<DiskReport> Disks)
+{
+    /// <summary>Blobs with fewer intact, reachable shards than their code has. Includes <see cref="Unreadable"/>.</summary>
+    public BlobTally UnderReplicated { get; init; }
+
+    /// <summary>Blobs with too few intact, reachable shards to be read.</summary>
+    public BlobTally Unreadable { get; init; }
+
+    /// <summary>The unreadable blobs that would remain unreadable if all offline disks returned.</summary>
+    public BlobTally Lost { get; init; }
+
+    /// <summary>All blobs in the repair queue, including those that only need to be moved or converted.</summary>
+    public BlobTally Queued { get; init; }
+
+    /// <summary>True while the counts may be too low, because the blobs affected by a change have not all been found yet.</summary>
+    public bool IsSurveying { get; init; }
+
+    /// <summary>The number of shards that this process has rebuilt or moved.</summary>
+    public long RepairedShards { get; init; }
+
+    /// <summary>The reasons why the pool is degraded, as sentences for operators.</summary>
+    public ImmutableArray<string> Problems { get; init; } = [];
+}
+
+/// <summary>Thrown when an operator's change to the pool is rejected. The message says why and what to do.</summary>
+internal sealed class PoolChangeException(string message) : InvalidOperationException(message);
