@@ -144,6 +144,11 @@ public interface IMetadataStore : IAsyncDisposable
     /// </summary>
     ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken) => ValueTask.FromResult<string?>(null);
 
+    /// <summary>Lists the store properties whose names start with a prefix, in name order. The returned names do not include the prefix.</summary>
+    /// <param name="after">The name to start after, without the prefix, or null for the first page.</param>
+    ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(string prefix, string? after, int limit, CancellationToken cancellationToken)
+        => ValueTask.FromResult(ImmutableArray<KeyValuePair<string, string>>.Empty);
+
     /// <summary>Returns the lifecycle scan's checkpoint, or null if the last scan finished. See <see cref="SetLifecyclePlace"/>.</summary>
     ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken);
 

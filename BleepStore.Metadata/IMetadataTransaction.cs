@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata;
@@ -221,6 +222,15 @@ public interface IMetadataTransaction
 
     /// <summary>Sets a store property. A null value deletes it.</summary>
     void PutProperty(string name, string? value) => throw new NotSupportedException("This metadata engine does not support store properties.");
+
+    /// <summary>Deletes a store property that no command needs any more. A concurrent command that writes the property may win.</summary>
+    internal void DiscardProperty(string name) => PutProperty(name, value: null);
+
+    /// <summary>Returns the epoch of the disk pool's map, or 0 if there is none.</summary>
+    internal long GetPoolEpoch() => PoolRows.DecodeEpoch(FindProperty(PoolRows.Epoch));
+
+    /// <summary>Changes the epoch of the disk pool's map. No command that read the old epoch commits afterward.</summary>
+    internal void SetPoolEpoch(long epoch) => PutProperty(PoolRows.Epoch, epoch.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Changes the store id. <see cref="IMetadataStore.StoreId"/> returns the new id after the store is reopened.</summary>
     internal void SetStoreId(string storeId) => throw new NotSupportedException("This metadata engine cannot change its store id.");

@@ -30,8 +30,22 @@ internal interface IPrefetchHints
         foreach (var segment in segments.Where(segment => segment.Kind != SegmentKind.Inline))
         {
             BlobOwner(segment.BlobId);
+            if (segment.Backend != PoolRows.Backend)
+            {
+                continue;
+            }
+
+            PoolEpoch();
+            if (PoolRows.EpochOf(segment.Locator) == 0)
+            {
+                Property(PoolRows.RepairName(segment.BlobId));
+            }
         }
     }
+
+    void Property(string name);
+
+    void PoolEpoch();
 
     void Event(long sequence, int ordinal);
 }

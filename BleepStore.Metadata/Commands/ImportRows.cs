@@ -74,10 +74,12 @@ public sealed record ImportRows : MetadataCommand<int>
                 transaction.ResetUsage(bucketId);
                 return true;
             case PartRecord part when transaction.FindPart(part.UploadId, part.PartNumber) is var existing && (Replaces || existing is null):
+                part = part with { Segments = ImportSteps.KeepLocations(part.Segments, existing?.Segments ?? []) };
                 transaction.ReleaseSegments(existing?.Segments ?? []);
                 transaction.PutPart(bucketId, row.Key, part);
                 transaction.ResetUsage(bucketId);
                 transaction.AttachData(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
+                transaction.QueueImportedBlobs(part.Segments);
                 return true;
             case CompletedUploadRecord completed:
                 transaction.PutCompletedUpload(completed with { BucketId = bucketId });
@@ -99,11 +101,12 @@ public sealed record ImportRows : MetadataCommand<int>
                 return false;
             }
 
-            version = ImportSteps.KeepProtection(version, existing, Time);
+            version = ImportSteps.KeepProtection(version, existing, Time) with { Segments = ImportSteps.KeepLocations(version.Segments, existing.Segments) };
             transaction.UnlinkVersion(bucketId, existing);
         }
 
         transaction.InsertVersion(bucketId, version, inlineBody);
+        transaction.QueueImportedBlobs(version.Segments);
         return true;
     }
 }

@@ -39,6 +39,25 @@ internal static class ImportSteps
         return version with { Lock = kept };
     }
 
+    /// <summary>
+    /// Returns the imported segments with the stored location of each blob that the pool has relocated since the export. The shards at the exported
+    /// location may have been deleted.
+    /// </summary>
+    public static ImmutableArray<Segment> KeepLocations(ImmutableArray<Segment> imported, ImmutableArray<Segment> stored)
+        => [.. imported.Select(segment => stored.FirstOrDefault(other => other.BlobId == segment.BlobId) is { Backend: PoolRows.Backend } kept
+            && (segment.Backend != PoolRows.Backend || PoolRows.RevisionOf(segment.Locator) < PoolRows.RevisionOf(kept.Locator))
+                ? segment with { Backend = kept.Backend, Locator = kept.Locator, StoredLength = kept.StoredLength }
+                : segment)];
+
+    /// <summary>Queues imported pool blobs for repair. Their epochs refer to the pool map of another database, and can match this one by chance.</summary>
+    public static void QueueImportedBlobs(this IMetadataTransaction transaction, ImmutableArray<Segment> segments)
+    {
+        foreach (var segment in segments.Where(segment => segment.Backend == PoolRows.Backend))
+        {
+            transaction.QueueRepair(segment);
+        }
+    }
+
     /// <summary>Finds the stored version with the same key and version id, whether or not it is current.</summary>
     public static ObjectRecord? FindSameVersion(this IMetadataTransaction transaction, long bucketId, ObjectRecord version)
         => transaction.FindObject(bucketId, version.Key) is { } current && current.VersionId == version.VersionId
@@ -92,7 +111,7 @@ internal static class ImportSteps
             }
             else
             {
-                transaction.DeleteBlobOwner(segment.BlobId);
+                transaction.RemoveOwner(segment.BlobId, segment.Backend);
             }
         }
     }

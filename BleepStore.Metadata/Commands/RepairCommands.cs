@@ -37,21 +37,17 @@ public sealed record RestoreBlobOwner : MetadataCommand<bool>
     /// <inheritdoc/>
     public override bool Apply(IMetadataTransaction transaction)
     {
-        var segments = Owner.Key is { } key
-            ? FindVersion(transaction, key)?.Segments ?? []
-            : transaction.FindPart(Owner.UploadId ?? "", Owner.PartNumber)?.Segments ?? [];
-        if (segments.FirstOrDefault(segment => segment.BlobId == Owner.BlobId) is not { Kind: Records.SegmentKind.Blob } named
-            || transaction.FindBlobOwner(Owner.BlobId) is not null)
+        if (BlobHolder.Find(transaction, Owner)?.Segment is not { Kind: Records.SegmentKind.Blob } named || transaction.FindBlobOwner(Owner.BlobId) is not null)
         {
             return false;
         }
 
         transaction.PutBlobOwner(Owner with { Backend = named.Backend });
+        if (transaction.NeedsRepair(named))
+        {
+            transaction.QueueRepair(named);
+        }
+
         return true;
     }
-
-    private Records.ObjectRecord? FindVersion(IMetadataTransaction transaction, string key)
-        => transaction.FindObject(Owner.BucketId, key) is { } current && current.Order == Owner.Order
-            ? current
-            : transaction.FindVersion(Owner.BucketId, key, Owner.Order);
 }

@@ -98,54 +98,16 @@ public sealed record MoveBlobs : MetadataCommand<int>
 
     /// <inheritdoc/>
     internal override CommandParts<int>? Split(int rows)
-        => CommandParts.Of<BlobPlace, int>(Places, rows / 3, locations => this with { Places = locations }, counts => counts.Sum());
+        => CommandParts.Of<BlobPlace, int>(
+            Places, rows / (Places.Any(place => place.Backend == PoolRows.Backend) ? 5 : 3), locations => this with { Places = locations }, counts => counts.Sum());
 
     /// <inheritdoc/>
     public override int Apply(IMetadataTransaction transaction) => Places.Count(location => TryMove(transaction, location));
 
     private static bool TryMove(IMetadataTransaction transaction, BlobPlace location)
     {
-        if (transaction.FindBlobOwner(location.BlobId) is not { } owner)
-        {
-            return false;
-        }
-
-        if (owner.Key is { } key)
-        {
-            if (transaction.FindObject(owner.BucketId, key) is { } current && current.Order == owner.Order)
-            {
-                transaction.PutObject(owner.BucketId, current with { Segments = Moved(current.Segments, location) });
-            }
-            else if (transaction.FindVersion(owner.BucketId, key, owner.Order) is { } version)
-            {
-                transaction.PutVersion(owner.BucketId, version with { Segments = Moved(version.Segments, location) });
-            }
-            else
-            {
-                return false;
-            }
-        }
-        else if (transaction.FindPart(owner.UploadId ?? "", owner.PartNumber) is { } part)
-        {
-            // Moving a blob must not change the upload's last activity time. Passing no bucket and key keeps PutPart from updating that time.
-            transaction.PutPart(bucketId: 0, key: "", part with { Segments = Moved(part.Segments, location) });
-        }
-        else
-        {
-            return false;
-        }
-
-        if (owner.Backend != location.Backend)
-        {
-            transaction.DeleteBlobOwner(location.BlobId);
-            transaction.PutBlobOwner(owner with { Backend = location.Backend });
-        }
-
-        return true;
+        var holder = BlobHolder.Find(transaction, location.BlobId);
+        holder?.Move(transaction, location);
+        return holder is not null;
     }
-
-    private static ImmutableArray<Segment> Moved(ImmutableArray<Segment> segments, BlobPlace location)
-        => [.. segments.Select(segment => segment.BlobId != location.BlobId
-            ? segment
-            : segment with { Backend = location.Backend, Locator = location.Locator, StoredLength = location.StoredLength })];
 }

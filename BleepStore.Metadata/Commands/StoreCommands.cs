@@ -18,6 +18,12 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     /// <summary>Part rows whose blobs were deleted.</summary>
     public ImmutableArray<(string UploadId, int PartNumber)> Parts { get; init; } = [];
 
+    /// <summary>
+    /// The locators at which the blobs of <see cref="Parts"/> were deleted, or null if the storage never relocates blobs. A blob that has been
+    /// relocated since the caller read its part is queued again with its new locator.
+    /// </summary>
+    internal ImmutableDictionary<UInt128, string>? DeletedLocators { get; init; }
+
     /// <summary>Uploads whose manifests (part lists) are to be deleted.</summary>
     public ImmutableArray<string> Manifests { get; init; } = [];
 
@@ -53,7 +59,7 @@ public sealed record CollectGarbage : MetadataCommand<bool>
         return new CommandParts<bool>(
             [
                 .. Blobs.Chunk(chunkSize).Select(blobs => new CollectGarbage { Time = Time, Blobs = [.. blobs] }),
-                .. Parts.Chunk(chunkSize).Select(parts => new CollectGarbage { Time = Time, Parts = [.. parts] }),
+                .. Parts.Chunk(chunkSize).Select(parts => new CollectGarbage { Time = Time, Parts = [.. parts], DeletedLocators = DeletedLocators }),
                 .. Manifests.Select(manifest => new CollectGarbage { Time = Time, Manifests = [manifest] }),
                 .. Rows.Chunk(chunkSize).Select(positions => new CollectGarbage { Time = Time, Rows = [.. positions] }),
             ],
@@ -65,12 +71,19 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     {
         foreach (var blob in Blobs)
         {
-            transaction.DeleteInlineBody(blob);
-            transaction.DeleteBlobOwner(blob);
+            if (transaction.FindBlobOwner(blob) is { } owner)
+            {
+                transaction.RemoveOwner(blob, owner.Backend);
+            }
+            else
+            {
+                transaction.DeleteInlineBody(blob);
+            }
         }
 
         foreach (var (uploadId, partNumber) in Parts)
         {
+            RequeueRelocated(transaction, uploadId, partNumber);
             transaction.DeletePart(uploadId, partNumber);
         }
 
@@ -85,6 +98,22 @@ public sealed record CollectGarbage : MetadataCommand<bool>
         }
 
         return true;
+    }
+
+    private void RequeueRelocated(IMetadataTransaction transaction, string uploadId, int partNumber)
+    {
+        if (DeletedLocators is null)
+        {
+            return;
+        }
+
+        foreach (var segment in transaction.FindPart(uploadId, partNumber)?.Segments ?? [])
+        {
+            if (DeletedLocators.TryGetValue(segment.BlobId, out var deleted) && deleted != segment.Locator)
+            {
+                transaction.AddGarbage(GarbageKind.Segment, segment);
+            }
+        }
     }
 }
 

@@ -10,7 +10,10 @@ internal static class TransactionSteps
     public static BucketRecord? FindBucket(this IMetadataTransaction transaction, string name, long bucketId)
         => transaction.FindBucket(name) is { } bucket && bucket.BucketId == bucketId ? bucket : null;
 
-    /// <summary>Links data to an object or part. Inline data is stored in the metadata itself; each blob gets a row that names its owner.</summary>
+    /// <summary>
+    /// Links data to an object or part. Inline data is stored in the metadata itself; each blob gets a row that names its owner. A pool blob whose
+    /// locator lacks the current epoch is queued for repair.
+    /// </summary>
     public static void AttachData(
         this IMetadataTransaction transaction, ImmutableArray<Segment> segments, ReadOnlyMemory<byte> inlineBody, BlobOwner owner)
     {
@@ -23,6 +26,10 @@ internal static class TransactionSteps
             else
             {
                 transaction.PutBlobOwner(owner with { BlobId = segment.BlobId, Backend = segment.Backend });
+                if (transaction.NeedsRepair(segment))
+                {
+                    transaction.QueueRepair(segment);
+                }
             }
         }
     }

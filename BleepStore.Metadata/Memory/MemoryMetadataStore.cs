@@ -290,6 +290,14 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
         => ReadAsync(_state.Properties.Find(name), cancellationToken);
 
     /// <inheritdoc/>
+    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(string prefix, string? after, int limit, CancellationToken cancellationToken)
+        => PageAsync(
+            _state.Properties.From(prefix + after).TakeWhile(row => row.Key.StartsWith(prefix, StringComparison.Ordinal))
+                .Select(row => KeyValuePair.Create(row.Key[prefix.Length..], row.Value)).Where(row => row.Key != after),
+            limit,
+            cancellationToken);
+
+    /// <inheritdoc/>
     public ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken) => ReadAsync(_state.LifecyclePlace, cancellationToken);
 
     /// <inheritdoc/>

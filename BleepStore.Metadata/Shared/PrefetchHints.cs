@@ -39,6 +39,12 @@ internal sealed class PrefetchHints(RowLoader loader, CommandScope scope, LaneVi
     public void BlobOwner(UInt128 blobId) => loader.Find(RowKeys.BlobOwner(blobId));
 
     /// <inheritdoc/>
+    public void Property(string name) => loader.Find(scope.Cover(RowKeys.Property(name)));
+
+    /// <inheritdoc/>
+    public void PoolEpoch() => loader.Find(RowKeys.PoolEpoch);
+
+    /// <inheritdoc/>
     public void Event(long sequence, int ordinal)
     {
         scope.Use(Guards.Outbox);

@@ -65,6 +65,8 @@ internal static class RowKeys
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _buffer;
 
+    public static RowKey PoolEpoch { get; } = Property(PoolRows.Epoch);
+
     /// <summary>Returns whether rows of this kind are scoped to a bucket.</summary>
     public static bool BelongsToBucket(RowKind kind) => kind is RowKind.Object or RowKind.Version or RowKind.VersionOrder or RowKind.Upload;
 

@@ -136,9 +136,10 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         return taken;
     }
 
-    // Other members change a bucket, its base counters or this lane's counters only together with the control row.
+    // Other members change a bucket, its base counters, this lane's counters or the pool's epoch only together with the control row.
     private Dictionary<RowKey, ReadOnlyMemory<byte>?> CacheOf(RowKey key)
         => view.IsAlone || (RowKind)key.Bytes[0] is RowKind.Bucket || ((RowKind)key.Bytes[0] is RowKind.Counters && (RowKeys.LaneOf(key) ?? view.Number) == view.Number)
+            || key.Equals(RowKeys.PoolEpoch)
             ? _retained
             : _guarded;
 

@@ -258,11 +258,13 @@ internal sealed partial class GarbageCollector(
             return left.Values.FirstOrDefault();
         }
 
+        var segments = deletable.SelectMany(part => part.Segments).ToList();
         var command = new CollectGarbage
         {
             Time = time.GetUtcNow(),
             Parts = [.. deletable.Select(part => (uploadId, part.PartNumber))],
-            Blobs = [.. deletable.SelectMany(part => part.Segments).Select(segment => segment.BlobId)],
+            Blobs = [.. segments.Select(segment => segment.BlobId)],
+            DeletedLocators = storage.Name == PoolRows.Backend ? segments.ToImmutableDictionary(segment => segment.BlobId, segment => segment.Locator) : null,
         };
         await metadata.ExecuteAsync(command, cancellationToken);
         return left.Values.FirstOrDefault();

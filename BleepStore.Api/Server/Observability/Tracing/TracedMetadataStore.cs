@@ -115,6 +115,9 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
     public ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken)
         => Span.EndAsync(Start("FindProperty"), inner.FindPropertyAsync(name, cancellationToken));
 
+    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(string prefix, string? after, int limit, CancellationToken cancellationToken)
+        => Span.EndAsync(Start("ListProperties"), inner.ListPropertiesAsync(prefix, after, limit, cancellationToken));
+
     public ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken)
         => Span.EndAsync(Start("FindLifecyclePlace"), inner.FindLifecyclePlaceAsync(cancellationToken));
 

@@ -1,0 +1,143 @@
+using System.Collections.Immutable;
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Maintenance.Pool;
+
+/// <summary>
+/// Stores the disk pool's state in the metadata. A part counts as in use until the garbage collector removes its row, because the row does not show
+/// whether its upload was aborted or its object deleted. The query methods ignore a request's choice of local reads.
+/// </summary>
+internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider time) : IPoolCatalog
+{
+    private const int ConcurrentLookups = 64;
+
+    public async ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        return await metadata.FindPropertyAsync(PoolRows.Map, cancellationToken);
+    }
+
+    public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken)
+        => metadata.ExecuteAsync(new UpdatePoolMap { Time = time.GetUtcNow(), Expected = expected, Value = value, Epoch = epoch }, cancellationToken);
+
+    public async ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        return await metadata.FindBlobOwnerAsync(blob.Value, cancellationToken) is { } owner
+            ? new CatalogEntry(IsOwned: true, await FindBlobAsync(owner, cancellationToken))
+            : new CatalogEntry(IsOwned: false, Blob: null);
+    }
+
+    public async ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+        ReadConsistency.IsLocal = false;
+        var owners = await metadata.ListBlobOwnersAsync(after?.Value, limit, cancellationToken);
+        var blobs = ImmutableArray.CreateBuilder<StoredBlob>(owners.Length);
+
+        // A shared database combines concurrent reads into one request.
+        foreach (var chunk in owners.Chunk(metadata.IsShared ? ConcurrentLookups : 1))
+        {
+            blobs.AddRange((await Task.WhenAll(chunk.Select(owner => FindBlobAsync(owner, cancellationToken)))).OfType<StoredBlob>());
+        }
+
+        return (blobs.DrainToImmutable(), owners.Length < limit ? null : new BlobId(owners[^1].BlobId));
+    }
+
+    public ValueTask<bool> RelocateAsync(StoredBlob expected, string locator, ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)
+        => metadata.ExecuteAsync(
+            new RelocateBlob
+            {
+                Time = time.GetUtcNow(),
+                BlobId = expected.Id.Value,
+                ExpectedBackend = expected.Backend,
+                ExpectedLocator = expected.Locator,
+                Locator = locator,
+                Releases = ToRows(releases),
+            },
+            cancellationToken);
+
+    public async ValueTask<ImmutableArray<StoredBlob>> ListRepairsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        var rows = await metadata.ListPropertiesAsync(PoolRows.RepairPrefix, after?.ToString(), limit, cancellationToken);
+        return [.. rows.Select(row => ToRepair(row.Key, row.Value))];
+    }
+
+    public async ValueTask ForgetRepairAsync(BlobId blob, CancellationToken cancellationToken)
+        => await metadata.ExecuteAsync(new ForgetRepair { Time = time.GetUtcNow(), BlobId = blob.Value }, cancellationToken);
+
+    public async ValueTask AddReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)
+    {
+        if (!releases.IsEmpty)
+        {
+            await metadata.ExecuteAsync(new AddPoolReleases { Time = time.GetUtcNow(), Releases = ToRows(releases) }, cancellationToken);
+        }
+    }
+
+    public async ValueTask<ImmutableArray<ShardRelease>> ListReleasesAsync(DiskId disk, Shard? after, int limit, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        var rows = await metadata.ListPropertiesAsync($"{PoolRows.ReleasePrefix}{disk}/", after is { } last ? NameOf(last) : null, limit, cancellationToken);
+        return [.. rows.Select(row => ToRelease(disk, PoolRows.DecodeRelease(row.Key, row.Value)))];
+    }
+
+    public async ValueTask RemoveReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)
+    {
+        if (!releases.IsEmpty)
+        {
+            await metadata.ExecuteAsync(new RemovePoolReleases { Time = time.GetUtcNow(), Releases = ToRows(releases) }, cancellationToken);
+        }
+    }
+
+    private static string NameOf(Shard shard) => $"{shard.Id}/{shard.Locator}";
+
+    private static ImmutableArray<PoolRelease> ToRows(ImmutableArray<ShardRelease> releases)
+        => [.. releases.Select(release => new PoolRelease($"{release.Disk}/{NameOf(release.Shard)}", release.Shard.Length, release.Time))];
+
+    private static ShardRelease ToRelease(DiskId disk, PoolRelease row)
+        => new(disk, new Shard(ParseId(row.Name[..BlobId.TextLength]), row.Name[(BlobId.TextLength + 1)..], row.Length), row.Time);
+
+    private static StoredBlob ToRepair(string name, string value)
+    {
+        var (length, locator) = PoolRows.DecodeRepair(value);
+        return new StoredBlob(ParseId(name), Placement.BackendName, locator, length, StoredLength: length);
+    }
+
+    private static BlobId ParseId(string text)
+        => BlobId.TryParse(text, out var id) ? id : throw new MetadataFormatException($"A record of the disk pool has the invalid blob ID '{text}'.");
+
+    private async Task<StoredBlob?> FindBlobAsync(BlobOwner owner, CancellationToken cancellationToken)
+    {
+        var segment = owner.Key is { } key
+            ? await FindInVersionAsync(owner, key, cancellationToken)
+            : (await metadata.ListPartsAsync(owner.UploadId ?? "", owner.PartNumber - 1, limit: 1, cancellationToken))
+                .SelectMany(part => part.Segments).FirstOrDefault(candidate => candidate.BlobId == owner.BlobId);
+        return segment is null ? null : BlobWriter.ToBlob(segment);
+    }
+
+    private async ValueTask<Segment?> FindInVersionAsync(BlobOwner owner, string key, CancellationToken cancellationToken)
+    {
+        if (await metadata.FindVersionAsync(owner.BucketId, key, owner.Order, cancellationToken) is { } version)
+        {
+            return version.Segments.FirstOrDefault(segment => segment.BlobId == owner.BlobId);
+        }
+
+        try
+        {
+            // A query of a shared database can miss a version that keeps changing between current and noncurrent. Callers delete shards if
+            // the blob is not in use, so a command confirms the result.
+            return metadata.IsShared ? await metadata.ExecuteAsync(new FindBlobSegment { Time = time.GetUtcNow(), Owner = owner }, cancellationToken) : null;
+        }
+        catch (MetadataUnavailableException e) when (e.IsReadOnly)
+        {
+            // A read-only process deletes nothing.
+            return null;
+        }
+    }
+}

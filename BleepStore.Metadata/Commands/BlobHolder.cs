@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>The version or part that a blob's owner row names. It may have been given other data since the owner row was written.</summary>
+internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool IsCurrent, PartRecord? Part)
+{
+    /// <summary>The reference to the blob, or null if the version or part no longer uses it.</summary>
+    public Segment? Segment => Segments.FirstOrDefault(segment => segment.BlobId == Owner.BlobId);
+
+    private ImmutableArray<Segment> Segments => Version?.Segments ?? Part!.Segments;
+
+    /// <summary>Returns null if the blob has no owner row, or if its version or part was deleted.</summary>
+    public static BlobHolder? Find(IMetadataTransaction transaction, UInt128 blobId) => transaction.FindBlobOwner(blobId) is { } owner ? Find(transaction, owner) : null;
+
+    /// <summary>Returns null if the version or part was deleted.</summary>
+    public static BlobHolder? Find(IMetadataTransaction transaction, BlobOwner owner)
+    {
+        if (owner.Key is not { } key)
+        {
+            return transaction.FindPart(owner.UploadId ?? "", owner.PartNumber) is { } part ? new BlobHolder(owner, Version: null, IsCurrent: false, part) : null;
+        }
+
+        if (transaction.FindObject(owner.BucketId, key) is { } current && current.Order == owner.Order)
+        {
+            return new BlobHolder(owner, current, IsCurrent: true, Part: null);
+        }
+
+        return transaction.FindVersion(owner.BucketId, key, owner.Order) is { } version ? new BlobHolder(owner, version, IsCurrent: false, Part: null) : null;
+    }
+
+    /// <summary>Records the blob's new location in the version or part, the owner row and the repair queue. Nothing else changes.</summary>
+    public void Move(IMetadataTransaction transaction, BlobPlace place)
+    {
+        var moved = Segment is { } before ? before with { Backend = place.Backend, Locator = place.Locator, StoredLength = place.StoredLength } : null;
+        ImmutableArray<Segment> segments = [.. Segments.Select(segment => segment.BlobId == Owner.BlobId ? moved! : segment)];
+        if (Version is null)
+        {
+            // Moving a blob must not change the upload's last activity time. Passing no bucket and key keeps PutPart from updating that time.
+            transaction.PutPart(bucketId: 0, key: "", Part! with { Segments = segments });
+        }
+        else if (IsCurrent)
+        {
+            transaction.PutObject(Owner.BucketId, Version with { Segments = segments });
+        }
+        else
+        {
+            transaction.PutVersion(Owner.BucketId, Version with { Segments = segments });
+        }
+
+        if (Owner.Backend != place.Backend)
+        {
+            transaction.DeleteBlobOwner(Owner.BlobId);
+            transaction.PutBlobOwner(Owner with { Backend = place.Backend });
+        }
+
+        if (moved is not null && transaction.NeedsRepair(moved))
+        {
+            transaction.QueueRepair(moved);
+        }
+        else if (Owner.Backend == PoolRows.Backend)
+        {
+            transaction.PutProperty(PoolRows.RepairName(Owner.BlobId), value: null);
+        }
+    }
+}

@@ -1,0 +1,33 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>Maintains the disk pool's queues of repairs and of shard deletions.</summary>
+internal static class PoolSteps
+{
+    /// <summary>Returns whether a segment is in the pool and its locator lacks the current epoch. Other segments cause no read.</summary>
+    public static bool NeedsRepair(this IMetadataTransaction transaction, Segment segment)
+        => segment.Backend == PoolRows.Backend && PoolRows.EpochOf(segment.Locator) is var epoch && (epoch == 0 || epoch != transaction.GetPoolEpoch());
+
+    public static void QueueRepair(this IMetadataTransaction transaction, Segment segment)
+        => transaction.PutProperty(PoolRows.RepairName(segment.BlobId), PoolRows.EncodeRepair(segment));
+
+    public static void QueueReleases(this IMetadataTransaction transaction, ImmutableArray<PoolRelease> releases)
+    {
+        foreach (var release in releases)
+        {
+            transaction.PutProperty(PoolRows.ReleasePrefix + release.Name, PoolRows.EncodeRelease(release));
+        }
+    }
+
+    /// <summary>Deletes a blob's owner row and removes the blob from the repair queue.</summary>
+    public static void RemoveOwner(this IMetadataTransaction transaction, UInt128 blobId, string backend)
+    {
+        transaction.DeleteBlobOwner(blobId);
+        if (backend == PoolRows.Backend)
+        {
+            transaction.DiscardProperty(PoolRows.RepairName(blobId));
+        }
+    }
+}

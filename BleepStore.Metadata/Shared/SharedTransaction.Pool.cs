@@ -1,0 +1,32 @@
+using System.Globalization;
+using System.Text;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Shared;
+
+/// <summary>
+/// Row operations for the disk pool. Every write of a pool blob reads the epoch, so a guard would serialize all writers. The epoch is therefore
+/// treated like the settings of a bucket: it is cached, read without a guard, and changed only while its pseudo-bucket is closed.
+/// </summary>
+internal sealed partial class SharedTransaction
+{
+    // Real bucket IDs are positive.
+    private const long PoolBucketId = -1;
+
+    /// <inheritdoc/>
+    public long GetPoolEpoch()
+    {
+        scope.UseBucket(PoolBucketId);
+        return PoolRows.DecodeEpoch(rows.TryFind(RowKeys.PoolEpoch, out var value) ? Encoding.UTF8.GetString(value.Value.Span) : null);
+    }
+
+    /// <inheritdoc/>
+    public void SetPoolEpoch(long epoch)
+    {
+        scope.UseBucketExclusively(PoolBucketId);
+        rows.Put(RowKeys.PoolEpoch, Encoding.UTF8.GetBytes(epoch.ToString(CultureInfo.InvariantCulture)));
+    }
+
+    /// <inheritdoc/>
+    public void DiscardProperty(string name) => rows.Delete(RowKeys.Property(name));
+}
