@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Cluster.Blobs;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
@@ -11,6 +12,7 @@ using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -35,6 +37,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Task _membershipLoop;
     private volatile ReplicatedObjectStorage? _storage;
+    private volatile ClusterDisks? _disks;
     private volatile MetadataReplica? _replica;
     private volatile ReplicatedRowStore? _rows;
 
@@ -160,6 +163,26 @@ internal sealed class ClusterNode : IAsyncDisposable
         _storage = ReplicatedObjectStorage.Start(_settings, _certificates, local, _server, time, _logger);
         await RefreshMembershipAsync(cancellationToken);
         return _storage;
+    }
+
+    /// <summary>Serves the local disks to peers, and returns the disks of all nodes. The result owns <paramref name="local"/>.</summary>
+    public async Task<IDiskSet> ShareDisksAsync(IDiskSet local, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var (stopping, storeId) = (_shutdown.Token, _replica?.FindStoreId());
+        var disks = new ClusterDisks(_settings.Self, local, _server, _certificates, time, _logger) { StoreId = storeId, RefreshPeers = () => RefreshMembershipAsync(stopping) };
+        try
+        {
+            disks.SetPeers(PeerRegistry.GetPeers(_settings));
+            _disks = disks;
+            await RefreshMembershipAsync(cancellationToken);
+            await disks.StartAsync(cancellationToken);
+            return disks;
+        }
+        catch
+        {
+            await disks.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Queries the status of every node.</summary>
@@ -357,6 +380,7 @@ internal sealed class ClusterNode : IAsyncDisposable
 
             ImmutableArray<ClusterPeer> others = [.. otherMembers.Select(member => member.Peer)];
             _storage?.SetPeers(others);
+            _disks?.SetPeers(members.Select(member => member.Peer).Where(peer => peer.EtcdPeer != _settings.Self.EtcdPeer));
             try
             {
                 PeerRegistry.Save(_settings, others);

@@ -1,10 +1,15 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
+using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Members;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Cluster.Peers;
 
@@ -17,6 +22,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private readonly Func<bool> _isNew;
     private readonly string _self;
     private volatile RequestDelegate _blobs = Respond(StatusCodes.Status503ServiceUnavailable);
+    private volatile RequestDelegate _disks = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _rows = Respond(StatusCodes.Status404NotFound);
     private volatile RequestDelegate _health = Respond(StatusCodes.Status503ServiceUnavailable);
     private bool _isDisposed;
@@ -29,13 +35,22 @@ internal sealed class PeerServer : IAsyncDisposable
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxRequestBodySize = null;
-            kestrel.Listen(IPAddress.Parse(settings.BindHost), settings.Self.Port, listener => listener.UseHttps(new HttpsConnectionAdapterOptions
+            kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(6);
+
+            // Shards move at the pace of the S3 client, which may pause. TCP keep-alive detects a dead peer instead.
+            (kestrel.Limits.MinRequestBodyDataRate, kestrel.Limits.MinResponseDataRate) = (null, null);
+            kestrel.Listen(IPAddress.Parse(settings.BindHost), settings.Self.Port, listener =>
             {
-                ServerCertificate = certificates.Own,
-                ClientCertificateMode = ClientCertificateMode.RequireCertificate,
-                ClientCertificateValidation = (certificate, _, _) => certificates.IsMember(certificate),
-            }));
+                listener.Use(EnableKeepAlive);
+                listener.UseHttps(new HttpsConnectionAdapterOptions
+                {
+                    ServerCertificate = certificates.Own,
+                    ClientCertificateMode = ClientCertificateMode.RequireCertificate,
+                    ClientCertificateValidation = (certificate, _, _) => certificates.IsMember(certificate),
+                });
+            });
         });
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(static _ => new PeerMemoryPool());
         _server = builder.Build();
         _server.Use(PeerTracing.NameSpanAsync);
         _server.Run(HandleAsync);
@@ -56,6 +71,9 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <summary>Sets the handler for blob and repair requests.</summary>
     public void MapBlobs(RequestDelegate handler) => _blobs = handler;
 
+    /// <summary>Sets the handler for disk and shard requests.</summary>
+    public void MapDisks(RequestDelegate handler) => _disks = handler;
+
     /// <summary>Sets the handler for metadata replica requests. Until then, peers see an empty replica.</summary>
     public void MapRows(RequestDelegate handler) => _rows = handler;
 
@@ -75,6 +93,18 @@ internal sealed class PeerServer : IAsyncDisposable
         await _server.DisposeAsync();
     }
 
+    private static ConnectionDelegate EnableKeepAlive(ConnectionDelegate next) => connection =>
+    {
+        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket)
+        {
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 20);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
+        }
+
+        return next(connection);
+    };
+
     private static RequestDelegate Respond(int statusCode) => context =>
     {
         context.Response.StatusCode = statusCode;
@@ -86,6 +116,7 @@ internal sealed class PeerServer : IAsyncDisposable
         PeerProtocol.State => WriteStateAsync(context),
         PeerProtocol.Rows => _rows(context),
         PeerProtocol.Health => _health(context),
+        { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),
         _ => _blobs(context),
     };
 

@@ -1,0 +1,146 @@
+using System.Collections.Immutable;
+using BleepStore.Cluster.Members;
+using BleepStore.Cluster.Peers;
+using BleepStore.Storage.Pool;
+using Microsoft.Extensions.Logging;
+
+namespace BleepStore.Cluster.Disks;
+
+/// <summary>The disks of all cluster members. It serves the local disks to peers, and owns them.</summary>
+/// <param name="server">Stopped before the local disks are closed.</param>
+internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer server, ClusterCertificates certificates, TimeProvider time, ILogger logger) : IDiskSet
+{
+    // The longest time that a starting node waits for its peers, and that a peer takes to respond to its announcement.
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan AnnouncementTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _lock = new();
+    private readonly List<Task> _closing = [];
+    private ImmutableArray<PeerLink> _links = [];
+    private volatile Snapshot _snapshot = new(Source: default, [], [], []);
+    private bool _isDisposed;
+
+    public ClusterPeer Self => self;
+
+    /// <summary>The ID of the store that this node serves, if known.</summary>
+    public string? StoreId { get; init; }
+
+    /// <summary>Rereads the member list and passes it to <see cref="SetPeers"/>. Called when an unknown node announces itself.</summary>
+    public Func<Task> RefreshPeers { get; init; } = static () => Task.CompletedTask;
+
+    public ImmutableArray<IDisk> Disks => Current.Disks;
+
+    public ImmutableArray<string> Nodes => Current.Nodes;
+
+    private Snapshot Current => _snapshot is var snapshot && snapshot.Source == local.Disks ? snapshot : Refresh();
+
+    /// <summary>Starts serving the local disks and exchanges reports with the peers. Waits briefly for peers that are starting too.</summary>
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        server.MapDisks(new DiskEndpoints(this).HandleAsync);
+        var started = time.GetTimestamp();
+        await Task.WhenAll(_links.Select(static link => link.AnnounceAsync())).WaitAsync(StartTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (_links.Any(static link => link.IsStarting) && time.GetElapsedTime(started) < StartTimeout)
+        {
+            await Task.Delay(StartPollInterval, time, cancellationToken);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>Sets the other members. A member without an ID keeps the ID that its address had, because a rejoining node has none for a while.</summary>
+    public void SetPeers(IEnumerable<ClusterPeer> others)
+    {
+        lock (_lock)
+        {
+            if (_isDisposed)
+            {
+                return;
+            }
+
+            var before = _links;
+            _links = [.. others.Select(peer => peer.Id.Length == 0
+                ? before.FirstOrDefault(link => link.Peer.Addr == peer.Addr)
+                : before.FirstOrDefault(link => link.Peer == peer) ?? new PeerLink(peer, this, certificates, time, logger)).OfType<PeerLink>()];
+            _closing.RemoveAll(static task => task.IsCompleted);
+            _closing.AddRange(before.Except(_links).Select(static link => Task.Run(() => link.DisposeAsync().AsTask(), CancellationToken.None)));
+            Refresh();
+        }
+    }
+
+    public IDisk? FindLocal(DiskId id)
+    {
+        foreach (var disk in Current.Local)
+        {
+            if (disk.Id == id)
+            {
+                return disk;
+            }
+        }
+
+        return null;
+    }
+
+    public NodeDisks Report() => new(self.Id, StoreId, [.. Current.Local.Select(static disk => new ReportedDisk(disk.Id, disk.Status))]);
+
+    /// <summary>Returns false if another node or another store responded at a peer's address. Its disks must not receive shards.</summary>
+    public bool IsFrom(NodeDisks report, ClusterPeer peer)
+        => report.Node == peer.Id && (report.StoreId is null || StoreId is null || StoreId == report.StoreId);
+
+    /// <summary>Fetches the disks of a peer that has just started. Gives up after a short time, and never throws.</summary>
+    public Task OnAnnouncementAsync(string node) => Task.WhenAny(WelcomeAsync(node), Task.Delay(AnnouncementTimeout, time));
+
+    /// <summary>Rebuilds the list of disks, and keeps the previous array if nothing has changed.</summary>
+    public Snapshot Refresh()
+    {
+        lock (_lock)
+        {
+            var (before, source) = (_snapshot, local.Disks);
+            ImmutableArray<SharedDisk> own = [.. source.Cast<ILocalDisk>().Select(disk => before.Local.FirstOrDefault(shared => shared.Inner == disk) ?? new SharedDisk(disk, self))];
+
+            // A disk that was moved to another node can be reported by both nodes. The node on which it is online has it.
+            var all = own.Concat<IDisk>(_links.SelectMany(static link => link.Disks));
+            ImmutableArray<IDisk> disks = [.. all.GroupBy(static disk => disk.Id).Select(static same => same.FirstOrDefault(static disk => disk.Status.IsOnline) ?? same.First())];
+            ImmutableArray<string> nodes = [.. _links.Select(static link => link.Peer.Id).Append(self.Id).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+            return _snapshot = new Snapshot(
+                source, own, disks.SequenceEqual(before.Disks) ? before.Disks : disks, nodes.SequenceEqual(before.Nodes, StringComparer.Ordinal) ? before.Nodes : nodes);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        lock (_lock)
+        {
+            if (_isDisposed)
+            {
+                return;
+            }
+
+            _isDisposed = true;
+        }
+
+        await server.DisposeAsync();
+        await Task.WhenAll(_links.Select(static link => link.DisposeAsync().AsTask()).Concat(_closing));
+        await local.DisposeAsync();
+    }
+
+    private async Task WelcomeAsync(string node)
+    {
+        if (_links.All(link => link.Peer.Id != node))
+        {
+            await RefreshPeers();
+        }
+
+        if (_links.FirstOrDefault(link => link.Peer.Id == node) is { } known)
+        {
+            // A poll that is already in progress may have been rejected before the peer was ready.
+            await known.PollAsync();
+            await (known.IsOnline ? Task.CompletedTask : known.PollAsync());
+        }
+    }
+
+    /// <summary>The disks and nodes at one moment.</summary>
+    /// <param name="Source">The local set's array, from which <paramref name="Local"/> was made.</param>
+    internal sealed record Snapshot(ImmutableArray<IDisk> Source, ImmutableArray<SharedDisk> Local, ImmutableArray<IDisk> Disks, ImmutableArray<string> Nodes);
+}

@@ -1,0 +1,152 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using BleepStore.Storage;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
+using Microsoft.AspNetCore.Http;
+
+namespace BleepStore.Cluster.Disks;
+
+/// <summary>Serves this node's disks to its peers. See <see cref="DiskProtocol"/>.</summary>
+internal sealed class DiskEndpoints(ClusterDisks disks)
+{
+    private const int ListingFlushInterval = 256;
+
+    public async Task HandleAsync(HttpContext context)
+    {
+        try
+        {
+            await (context.Request.Path.Value?.Split('/') switch
+            {
+                ["", "disks"] => ReportAsync(context),
+                ["", "disks", var disk] => ListAsync(context, GetDisk(disk)),
+                ["", "disks", var disk, var shard] when BlobId.TryParse(shard, out var id) => HandleShardAsync(context, GetDisk(disk), id),
+                _ => throw new BadHttpRequestException("The path is unknown.", StatusCodes.Status404NotFound),
+            });
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or ObjectDisposedException && !context.Response.HasStarted)
+        {
+            context.Response.Clear();
+            context.Response.StatusCode = e switch
+            {
+                BlobCorruptException => (int)DiskProtocol.Corrupt,
+                StorageFullException => (int)DiskProtocol.Full,
+                BadHttpRequestException bad => bad.StatusCode,
+                ArgumentException => StatusCodes.Status400BadRequest,
+                _ => StatusCodes.Status503ServiceUnavailable,
+            };
+            SetResult(context, e is BlobCorruptException corrupt ? corrupt.Detail : e.Message);
+
+            // The sender reads the response only after it has sent the body. It would mistake an early close for a broken connection.
+            await context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static async Task HandleShardAsync(HttpContext context, IDisk disk, BlobId id)
+    {
+        var (request, cancellationToken) = (context.Request, context.RequestAborted);
+        if (HttpMethods.IsPut(request.Method))
+        {
+            // The body throws if it ends before its declared length or its last chunk, so an interrupted shard is never stored.
+            SetResult(context, await disk.WriteAsync(id, request.Body, request.ContentLength, isRepair: request.QueryString.Value == "?repair", cancellationToken));
+            return;
+        }
+
+        var shard = new Shard(id, request.Query["locator"].ToString(), GetNumber(request, "total"));
+        switch (request.Method)
+        {
+            case "GET":
+                await SendAsync(context, disk, shard, GetNumber(request, "offset"), GetNumber(request, "length"));
+                break;
+            case "POST":
+                SetResult(context, (await disk.VerifyAsync(shard, cancellationToken)).ToString());
+                break;
+            case "DELETE":
+                await disk.DeleteAsync(shard, cancellationToken);
+                break;
+            default:
+                context.Response.StatusCode = StatusCodes.Status405MethodNotAllowed;
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Sends a range. An error in the first frame becomes the response status. A later error ends the response early, and the peer learns the
+    /// cause when it requests the rest.
+    /// </summary>
+    private static async Task SendAsync(HttpContext context, IDisk disk, Shard shard, long offset, long length)
+    {
+        var (response, cancellationToken) = (context.Response, context.RequestAborted);
+        await using var content = await disk.OpenAsync(shard, offset, length, cancellationToken);
+        if (content is null)
+        {
+            response.StatusCode = (int)DiskProtocol.Missing;
+            return;
+        }
+
+        var count = (int)Math.Min(length, BlobLayout.FrameSize - (offset % BlobLayout.FrameSize));
+        var first = ArrayPool<byte>.Shared.Rent(count);
+        try
+        {
+            await content.ReadExactlyAsync(first.AsMemory(0, count), cancellationToken);
+            response.ContentLength = length;
+            await response.StartAsync(cancellationToken);
+            response.BodyWriter.Write(first.AsSpan(0, count));
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(first);
+        }
+
+        var body = response.BodyWriter;
+        for (var remaining = length - count; !(await body.FlushAsync(cancellationToken)).IsCompleted && remaining > 0 && count > 0; remaining -= count)
+        {
+            var size = (int)Math.Min(remaining, DiskProtocol.ChunkSize);
+            count = await content.ReadAsync(body.GetMemory(size)[..size], cancellationToken);
+            body.Advance(count);
+        }
+    }
+
+    private static async Task ListAsync(HttpContext context, IDisk disk)
+    {
+        var (lines, count) = (new StringBuilder(), 0L);
+        await foreach (var shard in disk.ListAsync(context.RequestAborted))
+        {
+            lines.Append(DiskProtocol.Write(shard));
+            if (++count % ListingFlushInterval == 0)
+            {
+                await context.Response.WriteAsync(lines.ToString(), context.RequestAborted);
+                lines.Clear();
+            }
+        }
+
+        await context.Response.WriteAsync(lines.ToString(), context.RequestAborted);
+    }
+
+    private static long GetNumber(HttpRequest request, string name)
+        => long.TryParse(request.Query[name], NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw new BadHttpRequestException($"The parameter '{name}' must be a number.");
+
+    private static void SetResult(HttpContext context, string result)
+    {
+        if (result.Length > 0)
+        {
+            context.Response.Headers[DiskProtocol.ResultHeader] = Uri.EscapeDataString(result);
+        }
+    }
+
+    private IDisk GetDisk(string name)
+        => (DiskId.TryParse(name, out var id) ? disks.FindLocal(id) : null) ?? throw new StorageUnavailableException("The node does not have this disk.");
+
+    private async Task ReportAsync(HttpContext context)
+    {
+        if (HttpMethods.IsPost(context.Request.Method))
+        {
+            await disks.OnAnnouncementAsync(context.Request.Query["from"].ToString());
+        }
+
+        await context.Response.WriteAsJsonAsync(disks.Report(), DiskJson.Default.NodeDisks, cancellationToken: context.RequestAborted);
+    }
+}

@@ -1,0 +1,217 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using BleepStore.Cluster.Members;
+using BleepStore.Storage;
+using Microsoft.Extensions.Logging;
+
+namespace BleepStore.Cluster.Disks;
+
+/// <summary>Polls one peer for its disks and decides whether the peer is online.</summary>
+internal sealed partial class PeerLink : IAsyncDisposable
+{
+    // Silence is counted in ticks instead of elapsed time, so that a pause of this process is not blamed on the peer.
+    private const int TicksPerPoll = 3;
+    private const int SilentTicks = 8;
+    private const string Silent = "is not responding";
+    private const string Starting = "is starting";
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan QuickAttemptTimeout = TimeSpan.FromMilliseconds(750);
+
+    private readonly ClusterDisks _owner;
+    private readonly ClusterCertificates _certificates;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly HttpClient _http;
+    private readonly Lock _lock = new();
+    private readonly CancellationTokenSource _shutdown = new();
+    private readonly CancellationToken _stopping;
+    private readonly Task _loop;
+    private volatile PeerConnection? _connection;
+    private volatile string? _problem = "has not responded yet";
+    private volatile int _ticksWaited;
+    private Task _poll = Task.CompletedTask;
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The client disposes it.")]
+    public PeerLink(ClusterPeer peer, ClusterDisks owner, ClusterCertificates certificates, TimeProvider time, ILogger logger)
+    {
+        (Peer, Address, _owner, _certificates, _time, _logger, _stopping) = (peer, $"https://{peer.Addr}", owner, certificates, time, logger, _shutdown.Token);
+
+        // Polls have their own connection, so that they never wait for a TLS handshake on a busy node.
+        var handler = new SocketsHttpHandler { SslOptions = certificates.ClientOptions, ActivityHeadersPropagator = null, ConnectTimeout = PollTimeout };
+        _http = new HttpClient(handler) { BaseAddress = peer.Blobs, Timeout = PollTimeout };
+        _loop = RunAsync();
+    }
+
+    public ClusterPeer Peer { get; }
+
+    /// <summary>The scheme and authority of the peer API.</summary>
+    public string Address { get; }
+
+    /// <summary>The disks in the peer's latest report.</summary>
+    public ImmutableArray<RemoteDisk> Disks { get; private set; } = [];
+
+    public bool IsOnline => _problem is null;
+
+    /// <summary>True if the peer is running but does not serve its disks yet.</summary>
+    public bool IsStarting => _problem == Starting;
+
+    /// <summary>Returns the connections to the peer. An offline peer is polled once, unless it is silent, because it may have just restarted.</summary>
+    /// <exception cref="StorageUnavailableException">The peer is offline.</exception>
+    public async ValueTask<PeerConnection> ConnectAsync(CancellationToken cancellationToken)
+    {
+        if (_connection is null && _problem != Silent)
+        {
+            await PollAsync().WaitAsync(QuickAttemptTimeout, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+
+        return _connection ?? throw new StorageUnavailableException($"Node {Peer.Id} {_problem ?? Silent}.");
+    }
+
+    /// <summary>Records a response from the peer. A peer that serves requests is not silent, however late its report is.</summary>
+    public void OnResponse() => _ticksWaited = 0;
+
+    /// <summary>Fetches the peer's report, or waits for the poll in progress. Never throws.</summary>
+    public Task PollAsync()
+    {
+        lock (_lock)
+        {
+            if (_poll.IsCompleted && !_stopping.IsCancellationRequested)
+            {
+                _poll = Task.Run(() => FetchAsync(HttpMethod.Get), CancellationToken.None);
+            }
+
+            return _poll;
+        }
+    }
+
+    /// <summary>Makes the peer fetch this node's disks, and fetches the peer's. Never throws.</summary>
+    public Task AnnounceAsync() => FetchAsync(HttpMethod.Post);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _shutdown.CancelAsync();
+        await _loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await PollAsync();
+        SetOffline("is not a cluster member");
+        _http.Dispose();
+        _shutdown.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        var poll = Task.CompletedTask;
+        for (var tick = 1L; ; tick++)
+        {
+            await Task.Delay(Tick, _time, _stopping);
+            if (!poll.IsCompleted && ++_ticksWaited >= SilentTicks)
+            {
+                SetOffline(Silent);
+            }
+
+            poll = tick % TicksPerPoll == 0 ? PollAsync() : poll;
+        }
+    }
+
+    private async Task FetchAsync(HttpMethod method)
+    {
+        // The second attempt keeps one broken connection from failing all requests to the peer.
+        for (var attempts = IsOnline ? 2 : 1; attempts > 0; attempts--)
+        {
+            try
+            {
+                using var request = new HttpRequestMessage(method, $"{DiskProtocol.Root}?from={Uri.EscapeDataString(_owner.Self.Id)}");
+                using var response = await _http.SendAsync(request, _stopping);
+                OnResponse();
+                if (!response.IsSuccessStatusCode)
+                {
+                    SetOffline(response.StatusCode == HttpStatusCode.ServiceUnavailable ? Starting : "runs an older release");
+                }
+                else if (await response.Content.ReadFromJsonAsync(DiskJson.Default.NodeDisks, _stopping) is { } report && _owner.IsFrom(report, Peer))
+                {
+                    SetOnline(report);
+                }
+                else
+                {
+                    SetOffline("was replaced by another node or store at the same address");
+                }
+
+                return;
+            }
+            catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+            {
+                // The poll timed out or the link was closed. The ticks decide whether the peer is silent.
+                return;
+            }
+            catch (Exception e) when (e is HttpRequestException or IOException or JsonException)
+            {
+                if (attempts == 1)
+                {
+                    _ticksWaited = 0;
+                    SetOffline("is unreachable");
+                }
+            }
+        }
+    }
+
+    private void SetOnline(NodeDisks report)
+    {
+        lock (_lock)
+        {
+            if (_stopping.IsCancellationRequested)
+            {
+                return;
+            }
+
+            if (_problem is not null)
+            {
+                Log.Online(_logger, Peer.Id);
+            }
+
+            _connection ??= new PeerConnection(_certificates);
+            _problem = null;
+            Disks = [.. report.Disks.Select(reported =>
+            {
+                var disk = Disks.FirstOrDefault(known => known.Id == reported.Id) ?? new RemoteDisk(reported.Id, this, reported.Status);
+                disk.Status = reported.Status;
+                return disk;
+            })];
+        }
+
+        _owner.Refresh();
+    }
+
+    private void SetOffline(string problem)
+    {
+        PeerConnection? connection;
+        lock (_lock)
+        {
+            if (_problem is null && !_stopping.IsCancellationRequested)
+            {
+                Log.Offline(_logger, Peer.Id, problem);
+            }
+
+            (connection, _connection, _problem) = (_connection, null, problem);
+            foreach (var disk in Disks)
+            {
+                disk.Status = disk.Status with { Problem = $"Node {Peer.Id} {problem}." };
+            }
+        }
+
+        connection?.Dispose();
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(4930, LogLevel.Information, "Connected to the disks of node {Node}")]
+        public static partial void Online(ILogger logger, string node);
+
+        [LoggerMessage(4931, LogLevel.Warning, "The disks of node {Node} are offline because the node {Problem}")]
+        public static partial void Offline(ILogger logger, string node, string problem);
+    }
+}

@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Cluster.Disks;
+
+/// <summary>A disk of another node, accessed through the peer API.</summary>
+internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : IDisk
+{
+    // The lowest read rate that a verification is expected to reach.
+    private const long VerifiedBytesPerSecond = 1 << 20;
+
+    private volatile DiskStatus _status = status;
+
+    public DiskId Id => id;
+
+    public DiskStatus Status { get => _status; set => _status = value; }
+
+    public async ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
+    {
+        using var call = await BeginAsync(cancellationToken);
+        using var body = new ShardContent(shard, content, length, call);
+        await body.FillAsync(cancellationToken);
+        try
+        {
+            var path = $"{DiskProtocol.Root}/{id}/{shard}{(isRepair ? "?repair" : "")}";
+            return GetResult(await call.SendAsync(HttpMethod.Put, path, body, PeerCall.StallTimeout, cancellationToken), shard);
+        }
+        catch (StorageUnavailableException) when (body.SourceError is { } error)
+        {
+            error.Throw();
+            throw;
+        }
+    }
+
+    public async ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        ArgumentOutOfRangeException.ThrowIfNegative(length);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(length, shard.Length - offset);
+        return await RequestRangeAsync(shard, offset, length, cancellationToken) is { } call ? new RangeStream(this, shard, call, offset, offset + length) : null;
+    }
+
+    public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
+    {
+        using var call = await BeginAsync(cancellationToken);
+        var timeout = PeerCall.StallTimeout + TimeSpan.FromSeconds(shard.Length / VerifiedBytesPerSecond);
+        var result = GetResult(await call.SendAsync(HttpMethod.Post, DiskProtocol.PathOf(id, shard), content: null, timeout, cancellationToken), shard.Id);
+        return Enum.TryParse<ShardState>(result, out var state) ? state : throw new StorageUnavailableException($"Node {link.Peer.Id} sent an invalid verification result.");
+    }
+
+    public async ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken)
+    {
+        using var call = await BeginAsync(cancellationToken);
+        GetResult(await call.SendAsync(HttpMethod.Delete, DiskProtocol.PathOf(id, shard), content: null, PeerCall.StallTimeout, cancellationToken), shard.Id);
+    }
+
+    public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var call = await BeginAsync(cancellationToken);
+        GetResult(await call.SendAsync(HttpMethod.Get, $"{DiskProtocol.Root}/{id}", content: null, PeerCall.StallTimeout, cancellationToken), default);
+        using var reader = new StreamReader(new BodyStream(call));
+        while (await reader.ReadLineAsync(cancellationToken) is { } line)
+        {
+            yield return DiskProtocol.Read(line);
+        }
+    }
+
+    private async ValueTask<PeerCall> BeginAsync(CancellationToken cancellationToken) => new(link, await link.ConnectAsync(cancellationToken));
+
+    /// <summary>Returns a call whose response body is the range, or null if the disk does not hold the shard.</summary>
+    private async ValueTask<PeerCall?> RequestRangeAsync(Shard shard, long offset, long length, CancellationToken cancellationToken)
+    {
+        PeerCall? call = await BeginAsync(cancellationToken);
+        try
+        {
+            var path = string.Create(CultureInfo.InvariantCulture, $"{DiskProtocol.PathOf(id, shard)}&offset={offset}&length={length}");
+            var response = await call.SendAsync(HttpMethod.Get, path, content: null, PeerCall.StallTimeout, cancellationToken);
+            if (response.StatusCode == DiskProtocol.Missing)
+            {
+                return null;
+            }
+
+            GetResult(response, shard.Id);
+            (var result, call) = (call, null);
+            return result;
+        }
+        finally
+        {
+            call?.Dispose();
+        }
+    }
+
+    /// <summary>Returns the result of a successful response, or throws the error that the peer's disk threw.</summary>
+    private string GetResult(HttpResponseMessage response, BlobId shard)
+    {
+        var result = DiskProtocol.ReadResult(response);
+        return response.StatusCode switch
+        {
+            _ when response.IsSuccessStatusCode => result,
+            DiskProtocol.Corrupt => throw new BlobCorruptException(shard, $"{result} (disk {id} of node {link.Peer.Id})"),
+            DiskProtocol.Full => throw new StorageFullException($"Disk {id} of node {link.Peer.Id} is full: {result}"),
+            _ => throw new StorageUnavailableException($"Disk {id} of node {link.Peer.Id} is unavailable: {(result.Length > 0 ? result : response.ReasonPhrase)}"),
+        };
+    }
+
+    private sealed class BodyStream(PeerCall call) : ReadOnlyStream
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => call.ReadAsync(buffer, cancellationToken);
+    }
+
+    /// <summary>Reads a range. If the response ends early, it requests the rest, which either continues the read or reports the cause.</summary>
+    private sealed class RangeStream(RemoteDisk disk, Shard shard, PeerCall first, long start, long end) : ReadOnlyStream
+    {
+        private PeerCall _call = first;
+        private long _position = start;
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            if (_position == end || buffer.IsEmpty)
+            {
+                return 0;
+            }
+
+            int count;
+            try
+            {
+                count = await _call.ReadAsync(buffer, cancellationToken);
+            }
+            catch (StorageUnavailableException) when (!_call.IsAborted)
+            {
+                var next = await disk.RequestRangeAsync(shard, _position, end - _position, cancellationToken)
+                    ?? throw new StorageUnavailableException($"Shard {shard.Id} was deleted from disk {disk.Id} while it was being read.");
+                _call.Dispose();
+                _call = next;
+                count = await _call.ReadAsync(buffer, cancellationToken);
+            }
+
+            _position += count;
+            return count > 0 ? count : throw new StorageUnavailableException($"Disk {disk.Id} sent an incomplete range of shard {shard.Id}.");
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing)
+            {
+                _call.Dispose();
+            }
+
+            base.Dispose(disposing);
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using System.Buffers;
+using System.Net;
+using System.Runtime.ExceptionServices;
+using BleepStore.Storage;
+
+namespace BleepStore.Cluster.Disks;
+
+/// <summary>
+/// The body of a shard write. It sends its last chunk only after the source has ended without an error, so the peer never receives a complete
+/// body for a rejected upload.
+/// </summary>
+internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLength, PeerCall call) : HttpContent
+{
+    // One byte more than a short shard, so that the read that detects its end has room.
+    private byte[]? _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min((declaredLength ?? DiskProtocol.ChunkSize) + 1, DiskProtocol.ChunkSize));
+    private int _filled;
+    private long _total;
+    private bool _hasEnded;
+
+    /// <summary>The exception that the source threw, if any.</summary>
+    public ExceptionDispatchInfo? SourceError { get; private set; }
+
+    /// <summary>Reads the next chunk. Call it once before sending, because a request for an empty shard is complete without a body.</summary>
+    public async ValueTask FillAsync(CancellationToken cancellationToken)
+    {
+        var buffer = _buffer.AsMemory();
+        for (_filled = 0; !_hasEnded && (_filled < buffer.Length || _total == declaredLength);)
+        {
+            var count = await source.ReadAsync(_filled < buffer.Length ? buffer[_filled..] : new byte[1], cancellationToken);
+            (_filled, _total, _hasEnded) = (_filled + count, _total + count, count == 0);
+            if (_total > declaredLength || (_hasEnded && _total < declaredLength))
+            {
+                throw new EndOfStreamException($"The source of shard {shard} is {(_hasEnded ? "shorter" : "longer")} than its declared length.");
+            }
+        }
+    }
+
+    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => SerializeToStreamAsync(stream, context, CancellationToken.None);
+
+    protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
+    {
+        if (_total > _filled || SourceError is not null)
+        {
+            throw new IOException("The connection closed after a part of the shard had been sent.");
+        }
+
+        while (true)
+        {
+            call.StartTimeout();
+            await stream.WriteAsync(_buffer.AsMemory(0, _filled), cancellationToken);
+            if (_hasEnded)
+            {
+                return;
+            }
+
+            call.StopTimeout();
+            try
+            {
+                await FillAsync(cancellationToken);
+            }
+            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+            {
+                SourceError = ExceptionDispatchInfo.Capture(e);
+                throw new IOException("The source of the shard failed.", e);
+            }
+        }
+    }
+
+    protected override bool TryComputeLength(out long length)
+    {
+        length = declaredLength ?? _total;
+        return declaredLength is not null || _hasEnded;
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing && Interlocked.Exchange(ref _buffer, value: null) is { } buffer)
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+
+        base.Dispose(disposing);
+    }
+}
