@@ -43,32 +43,39 @@ internal sealed class BlobWriter : IDisposable
         _frames = ArrayPool<uint>.Shared.Rent((int)Math.Clamp(BlobLayout.Frames(declaredLength ?? 0), 16, 64 * 1024));
     }
 
+    /// <summary>The free part of the buffer, into which the next data is read.</summary>
+    public Memory<byte> Space => _buffer.AsMemory(_filled, _capacity - _filled);
+
+    /// <summary>The number of bytes received so far.</summary>
+    public long Length => _offset + _filled;
+
     /// <summary>Writes all of <paramref name="content"/> and the trailer. Returns the data length.</summary>
     public async ValueTask<long> WriteAsync(Stream content, CancellationToken cancellationToken)
     {
-        while (true)
+        while (await content.ReadAsync(Space, cancellationToken) is > 0 and var read)
         {
-            int read = await content.ReadAsync(_buffer.AsMemory(_filled, _capacity - _filled), cancellationToken);
-            if (read == 0)
+            if (Advance(read))
             {
-                break;
-            }
-
-            _filled += read;
-            if (_offset + _filled > _declaredLength)
-            {
-                throw WrongLength(_offset + _filled, "at least ");
-            }
-
-            if (_filled == _capacity)
-            {
-                DigestFrames();
-                Flush();
+                WriteBuffer();
             }
         }
 
         cancellationToken.ThrowIfCancellationRequested();
         return Finish();
+    }
+
+    /// <summary>Accepts data that was read into <see cref="Space"/>. Returns true if <see cref="WriteBuffer"/> must be called next.</summary>
+    public bool Advance(int count)
+    {
+        _filled += count;
+        return Length > _declaredLength ? throw WrongLength(Length, "at least ") : _filled == _capacity;
+    }
+
+    /// <summary>Writes the full buffer to the file.</summary>
+    public void WriteBuffer()
+    {
+        DigestFrames();
+        Flush();
     }
 
     public void Dispose()
@@ -79,9 +86,10 @@ internal sealed class BlobWriter : IDisposable
         _frames = [];
     }
 
-    private long Finish()
+    /// <summary>Writes the remaining data and the trailer. Returns the data length.</summary>
+    public long Finish()
     {
-        long length = _offset + _filled;
+        long length = Length;
         if (_declaredLength is long declaredLength && declaredLength != length)
         {
             throw WrongLength(length, "");

@@ -93,9 +93,20 @@ public sealed class LocalObjectStorage : IObjectStorage
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, blob.Length - offset);
         cancellationToken.ThrowIfCancellationRequested();
 #pragma warning disable CA2000 // The caller disposes.
-        return ValueTask.FromResult<Stream?>(blob.Locator.Length > 0 ? Packs.Open(blob, offset, length) : OpenFile(blob, offset, length));
+        return ValueTask.FromResult<Stream?>(Open(blob, offset, length));
 #pragma warning restore CA2000
     }
+
+    /// <summary>Opens a range on the calling thread, or returns null if the blob does not exist.</summary>
+    internal BlobReadStream? Open(StoredBlob blob, long offset, long length)
+        => blob.Locator.Length > 0 ? Packs.Open(blob, offset, length) : OpenFile(blob, offset, length);
+
+    /// <summary>Lists the blob files in one of the 256 directories.</summary>
+    internal IEnumerable<StoredBlob> ListFiles(int directory) => _directories.List(directory);
+
+    /// <summary>Syncs a complete temporary file and durably renames it into place.</summary>
+    internal Task PublishAsync(IStorageFile file, string temporary, BlobId id, bool mayReplace, CancellationToken cancellationToken)
+        => _syncThreads.RunAsync(static job => job.Run(), new PublishJob(this, file, temporary, id, mayReplace, cancellationToken));
 
     /// <inheritdoc/>
     public async ValueTask<StoredBlob> CopyAsync(
@@ -179,7 +190,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     /// <summary>
     /// Returns the size to preallocate, or 0 for a blob small enough to be written in one call. Such a blob is contiguous without preallocation.
     /// </summary>
-    private static long GetPreallocationSize(long? length)
+    internal static long GetPreallocationSize(long? length)
     {
         long stored = length is long known ? BlobLayout.StoredLength(known) : 0;
         return stored > BlobWriter.BufferSize ? stored : 0;
@@ -203,8 +214,7 @@ public sealed class LocalObjectStorage : IObjectStorage
             }
 
             _crashPoints.Hit(BlobCrashPoints.Written);
-            var publication = new PublishJob(this, file, temporary, address.Id, mayReplace, cancellationToken);
-            await _syncThreads.RunAsync(static job => job.Run(), publication);
+            await PublishAsync(file, temporary, address.Id, mayReplace, cancellationToken);
             return new StoredBlob(address.Id, BackendName, "", written, BlobLayout.StoredLength(written));
         }
         catch

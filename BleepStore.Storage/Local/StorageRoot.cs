@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local;
@@ -51,6 +52,9 @@ public sealed class StorageRoot : IDisposable
     public uint? Boot { get; private set; }
 
     internal IFileSystem FileSystem { get; }
+
+    /// <summary>Numbers the packs of this boot. A root that is reopened during a boot must continue with the same counter.</summary>
+    internal StrongBox<uint> PackSequence { get; set; } = new();
 
     internal string Temporary { get; }
 
@@ -148,6 +152,9 @@ public sealed class StorageRoot : IDisposable
         ReserveNextIdentityFile(next, bytes);
     }
 
+    /// <summary>Allows writes to a root that this process has claimed and then reopened.</summary>
+    internal void Resume() => Boot = HighestBoot;
+
     // Reserves space for the next identity file so that the server can restart on a full disk. The content is never read.
     private void ReserveNextIdentityFile(string path, byte[] bytes)
     {
@@ -200,10 +207,13 @@ public sealed class StorageRoot : IDisposable
         DeleteFilesIn(Multipart);
     }
 
-    private StoreIdentity? ReadIdentity()
+    private StoreIdentity? ReadIdentity() => ReadIdentity(FileSystem, Path);
+
+    /// <summary>Reads <c>store.json</c> without locking the directory. Returns null if it does not exist.</summary>
+    internal static StoreIdentity? ReadIdentity(IFileSystem fileSystem, string root)
     {
-        string path = System.IO.Path.Join(Path, IdentityFile);
-        using var file = FileSystem.OpenFile(path, writable: false);
+        string path = System.IO.Path.Join(root, IdentityFile);
+        using var file = fileSystem.OpenFile(path, writable: false);
         if (file is null)
         {
             return null;

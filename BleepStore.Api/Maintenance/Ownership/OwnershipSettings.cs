@@ -1,3 +1,5 @@
+using BleepStore.Storage.FileSystem;
+
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>The database and storage that this process opened, and the rules for deciding whether they belong together.</summary>

@@ -7,6 +7,7 @@ using BleepStore.Cluster;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 
 namespace BleepStore.Api.Server.Hosting;

@@ -28,6 +28,9 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
     /// <summary>The data length in bytes.</summary>
     public int Length { get; }
 
+    /// <summary>True if the pack may already have an entry with this ID, because the blob is being repaired.</summary>
+    public bool MayExist { get; set; }
+
     /// <summary>The buffer for the whole entry. The appender fills in the header once the offset is known.</summary>
     public Span<byte> Entry => _buffer.AsSpan(0, PackLayout.HeaderSize + (int)BlobLayout.StoredLength(Length));
 

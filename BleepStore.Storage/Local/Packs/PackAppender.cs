@@ -17,7 +17,6 @@ internal sealed class PackAppender : IAsyncDisposable
 
     // Detects a caller that reuses a blob id within the current pack.
     private readonly HashSet<BlobId> _ids = [];
-    private uint _sequence;
     private Pack? _pack;
     private PackFile? _file;
     private bool _isNameDurable;
@@ -43,10 +42,24 @@ internal sealed class PackAppender : IAsyncDisposable
         return await append.Task;
     }
 
+    /// <summary>Closes a pack, and stops appending to it if it is the active one.</summary>
+    public Task CloseAsync(Pack pack) => _thread.RunAsync(Close, pack);
+
     public async ValueTask DisposeAsync()
     {
         await _thread.RunAsync(static owner => owner.SealCurrent(), this);
         _thread.Dispose();
+    }
+
+    private void Close(Pack pack)
+    {
+        if (pack == _pack)
+        {
+            pack.Abandon();
+            _pack = null;
+        }
+
+        pack.Close();
     }
 
     private void Append(List<PackAppend> batch)
@@ -84,7 +97,7 @@ internal sealed class PackAppender : IAsyncDisposable
             return;
         }
 
-        ulong number = ((ulong)_root.Boot!.Value << 32) | ++_sequence;
+        ulong number = ((ulong)_root.Boot!.Value << 32) | Interlocked.Increment(ref _root.PackSequence.Value);
         string path = _directory.PathOf(number);
         var file = _directory.FileSystem.CreateFile(path, preallocateBytes: 0);
         try
@@ -122,7 +135,7 @@ internal sealed class PackAppender : IAsyncDisposable
                 continue;
             }
 
-            if (!_ids.Add(append.Id))
+            if (!_ids.Add(append.Id) && !append.MayExist)
             {
                 append.SetException(new IOException($"Blob {append.Id} already exists."));
                 continue;

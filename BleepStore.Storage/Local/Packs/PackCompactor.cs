@@ -107,17 +107,43 @@ internal sealed class PackCompactor : IAsyncDisposable
         }
     }
 
+    // Every file call runs on a sync thread, so that a hung disk blocks no thread-pool thread.
     private async Task CompactAsync(Pack pack, CancellationToken cancellationToken)
     {
-        using var source = pack.Lease();
-        // The pack and its compacted copy both exist until the rename, and the copy needs up to LiveBytes of space.
-        if (source?.Header is null || _directory.FreeBytes - pack.Usage!.LiveBytes < _options.UpkeepFreeBytes)
+        PackFile? source = null;
+        PackCopy? copy = null;
+        try
         {
-            return;
+            await _directory.SyncThreads.RunAsync(Begin, pack);
+            if (copy is not null)
+            {
+                await CopyAsync(pack, copy, cancellationToken);
+            }
+        }
+        finally
+        {
+            await _directory.SyncThreads.RunAsync(End, (copy, source));
         }
 
-        var table = pack.TableOf(source);
-        using var copy = new PackCopy(_directory, pack, source, [.. table.ToArray().Where(static entry => !entry.IsDead)]);
+        void Begin(Pack pack)
+        {
+            source = pack.Lease();
+            // The pack and its compacted copy both exist until the rename, and the copy needs up to LiveBytes of space.
+            if (source?.Header is not null && _directory.FreeBytes - pack.Usage!.LiveBytes >= _options.UpkeepFreeBytes)
+            {
+                copy = new PackCopy(_directory, pack, source, [.. pack.TableOf(source).ToArray().Where(static entry => !entry.IsDead)]);
+            }
+        }
+
+        static void End((PackCopy? Copy, PackFile? Source) files)
+        {
+            files.Copy?.Dispose();
+            files.Source?.Dispose();
+        }
+    }
+
+    private async Task CopyAsync(Pack pack, PackCopy copy, CancellationToken cancellationToken)
+    {
         while (!copy.IsComplete && !copy.IsCorrupt)
         {
             long before = copy.CopiedBytes;

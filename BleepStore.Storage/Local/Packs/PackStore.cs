@@ -25,31 +25,67 @@ internal sealed class PackStore : IAsyncDisposable
 
     /// <summary>Writes a blob to a pack. Returns null without reading the content if the blob needs a separate file.</summary>
     public async ValueTask<StoredBlob?> TryWriteAsync(BlobId id, Stream content, long? length, CancellationToken cancellationToken)
+        => await TryBufferAsync(id, content, length, cancellationToken) is { } append ? await AppendAsync(append, cancellationToken) : null;
+
+    /// <summary>
+    /// Reads a blob into memory without using the disk. The result must be passed to <see cref="AppendAsync"/>. Returns null without reading the
+    /// content if the blob needs a separate file.
+    /// </summary>
+    public async ValueTask<PackAppend?> TryBufferAsync(BlobId id, Stream content, long? length, CancellationToken cancellationToken)
     {
         if (length is not long declaredLength || declaredLength > _options.Threshold || _options.Threshold == 0)
         {
             return null;
         }
 
-        // The buffer pool rounds sizes up to a power of two.
-        long bufferSize = (long)BitOperations.RoundUpToPowerOf2((ulong)PackLayout.EntryLength(declaredLength));
-        if (Interlocked.Add(ref _buffered, bufferSize) > _options.MaximumBufferedBytes)
-        {
-            Interlocked.Add(ref _buffered, -bufferSize);
-            return null;
-        }
-
+        PackAppend? append = null;
         try
         {
-            using var append = await PackAppend.ReadAsync(id, content, (int)declaredLength, cancellationToken);
-            var locator = await _appender.AppendAsync(append, cancellationToken);
-            return new StoredBlob(id, LocalObjectStorage.BackendName, locator.ToString(), declaredLength, PackLayout.EntryLength(declaredLength));
+            if (Interlocked.Add(ref _buffered, BufferSize(declaredLength)) <= _options.MaximumBufferedBytes)
+            {
+                append = await PackAppend.ReadAsync(id, content, (int)declaredLength, cancellationToken);
+            }
+
+            return append;
         }
         finally
         {
-            Interlocked.Add(ref _buffered, -bufferSize);
+            if (append is null)
+            {
+                Interlocked.Add(ref _buffered, -BufferSize(declaredLength));
+            }
         }
     }
+
+    /// <summary>Durably appends a buffered blob and releases its buffer.</summary>
+    public async Task<StoredBlob> AppendAsync(PackAppend append, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var locator = await _appender.AppendAsync(append, cancellationToken);
+            return new StoredBlob(append.Id, LocalObjectStorage.BackendName, locator.ToString(), append.Length, PackLayout.EntryLength(append.Length));
+        }
+        finally
+        {
+            Interlocked.Add(ref _buffered, -BufferSize(append.Length));
+            append.Dispose();
+        }
+    }
+
+    /// <summary>Returns a blob's pack if another program has deleted its file. An open pack stays readable, which would hide the loss until a restart.</summary>
+    public Pack? FindUnlinked(StoredBlob blob)
+    {
+        if (Directory.Find(LocatorOf(blob).Pack) is not { } pack)
+        {
+            return null;
+        }
+
+        using var file = Directory.FileSystem.OpenFile(pack.Path, writable: false);
+        return file is null ? pack : null;
+    }
+
+    /// <summary>Stops appending to a pack and closes its file.</summary>
+    public Task CloseAsync(Pack pack) => _appender.CloseAsync(pack);
 
     /// <summary>Opens a range of a packed blob, or returns null if the blob does not exist.</summary>
     public BlobReadStream? Open(StoredBlob blob, long offset, long length)
@@ -90,6 +126,9 @@ internal sealed class PackStore : IAsyncDisposable
         await _appender.DisposeAsync();
         Directory.Dispose();
     }
+
+    // The buffer pool rounds sizes up to a power of two.
+    private static long BufferSize(long length) => (long)BitOperations.RoundUpToPowerOf2((ulong)PackLayout.EntryLength(length));
 
     private static PackLocator LocatorOf(StoredBlob blob) =>
         PackLocator.TryParse(blob.Locator, out var locator)

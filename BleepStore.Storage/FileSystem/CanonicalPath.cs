@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Ownership;
+namespace BleepStore.Storage.FileSystem;
 
 /// <summary>Resolves symbolic links in every component of a path, so that two names for one file compare equal.</summary>
 internal static class CanonicalPath

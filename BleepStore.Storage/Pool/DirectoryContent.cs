@@ -1,0 +1,70 @@
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>What a directory that should be a disk contains. Reading it changes nothing.</summary>
+/// <param name="RealPath">The directory's path without symbolic links.</param>
+internal sealed record DirectoryContent(string RealPath)
+{
+    public DiskIdentity? Identity { get; init; }
+
+    public StoreIdentity? Store { get; init; }
+
+    public bool IsMissing { get; init; }
+
+    /// <summary>The reason why the directory neither is nor can become a disk, or null.</summary>
+    public string? Problem { get; init; }
+
+    public static DirectoryContent Read(IFileSystem fileSystem, string path, string storeId)
+    {
+        var content = new DirectoryContent(path);
+        try
+        {
+            content = new DirectoryContent(CanonicalPath.Of(path));
+            content = content with { Store = StorageRoot.ReadIdentity(fileSystem, path) };
+            if (content.Store is { } store && store.StoreId != storeId)
+            {
+                return content with { Problem = $"The directory belongs to another store ({store.StoreId})." };
+            }
+
+            content = content with { Identity = DiskIdentity.Read(fileSystem, path) };
+            return content is { Identity: null, Store: null } ? content with { Problem = FindForeignFiles(fileSystem, path) } : content;
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return content with { IsMissing = true, Problem = "The directory does not exist. Check the path, and that the disk is mounted." };
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            return content with { Problem = $"The server's user has no permission to read the directory. {e.Message}" };
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            return content with { Problem = e.Message };
+        }
+    }
+
+    /// <summary>Returns the reason why two directories cannot both be disks, or null if they can.</summary>
+    public static string? FindOverlap((string Path, string RealPath) first, (string Path, string RealPath) second)
+        => first.Path == second.Path ? $"{first.Path} is listed twice. List each disk once."
+            : first.RealPath == second.RealPath ? $"{first.Path} and {second.Path} are the same directory. List each disk once."
+            : DiskDevice.Contains(first.RealPath, second.RealPath) ? $"{second.Path} is inside {first.Path}. A disk cannot contain another disk."
+            : DiskDevice.Contains(second.RealPath, first.RealPath) ? $"{first.Path} is inside {second.Path}. A disk cannot contain another disk."
+            : null;
+
+    private static string? FindForeignFiles(IFileSystem fileSystem, string path)
+    {
+        const int MaxExamined = 300;
+        var names = fileSystem.List(path).Where(entry => !IsIgnorable(entry)).Select(entry => entry.Name).Take(MaxExamined).Order(StringComparer.Ordinal).ToList();
+        return names.Count == 0 ? null
+            : names.Contains("metadata.db", StringComparer.Ordinal)
+                ? $"The directory is a data directory. Pass it with --data, and list {Path.Join(path, "objects")} as the disk."
+            : $"The directory contains other files, such as '{names[0].ReplaceLineEndings(" ")}'. A new disk must be empty; use an empty subdirectory instead.";
+
+        // A new file system has lost+found. The other entries remain after an interrupted first start.
+        bool IsIgnorable(FileEntry entry)
+            => entry.Name is "lost+found" or StorageRoot.LockFileName or StorageRoot.NextIdentityFile or DiskIdentity.FileName + DiskFiles.TemporarySuffix
+                || (entry is { Name: "packs" or ".tmp" or ".multipart", Kind: FileKind.Directory } && !fileSystem.List(Path.Join(path, entry.Name)).Any());
+    }
+}

@@ -1,0 +1,33 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Finds the device that holds a directory.</summary>
+internal static class DiskDevice
+{
+    private const string MountTable = "/proc/self/mountinfo";
+
+    /// <summary>Returns the same text for all directories of one file system, and of the partitions of one drive.</summary>
+    /// <param name="path">An absolute path without symbolic links.</param>
+    public static string Of(string path)
+    {
+        if (!File.Exists(MountTable) || Find(File.ReadLines(MountTable), path) is not { } device)
+        {
+            return DriveInfo.GetDrives().Select(drive => drive.Name).Where(mount => Contains(mount, path)).MaxBy(mount => mount.Length) ?? "";
+        }
+
+        var block = $"/sys/dev/block/{device}";
+        return File.Exists($"{block}/partition") && Directory.ResolveLinkTarget(block, returnFinalTarget: true) is { } partition
+            && Path.Join(Path.GetDirectoryName(partition.FullName), "dev") is var drive && File.Exists(drive)
+            ? File.ReadAllText(drive).Trim()
+            : device;
+    }
+
+    /// <summary>Returns the device number of the innermost mount that contains a path. A later mount hides an earlier one at the same place.</summary>
+    public static string? Find(IEnumerable<string> mountTable, string path)
+        => mountTable.Select(line => line.Split(' ')).Where(fields => fields.Length > 4)
+            .Select(fields => (Device: fields[2], Mount: fields[4].Replace(@"\040", " ", StringComparison.Ordinal)))
+            .Where(entry => Contains(entry.Mount, path)).OrderBy(entry => entry.Mount.Length).Select(entry => entry.Device).LastOrDefault();
+
+    /// <summary>Returns true if <paramref name="path"/> is <paramref name="directory"/> or is inside it.</summary>
+    public static bool Contains(string directory, string path)
+        => path == directory || path.StartsWith(Path.EndsInDirectorySeparator(directory) ? directory : directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+}

@@ -1,0 +1,80 @@
+using BleepStore.Storage.FileSystem;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>A directory in which a node expects a disk. It has its own thread, so that a hung directory delays no other.</summary>
+internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSettings settings) : IDisposable
+{
+    public const string NotResponding = "The directory does not respond.";
+
+    private readonly SyncThreads _thread = new(maximum: 1);
+
+    public string Path => path;
+
+    public bool IsConfigured => isConfigured;
+
+    public IFileSystem FileSystem { get; } = settings.FileSystemOf(path);
+
+    /// <summary>The result of the latest <see cref="Examine"/>.</summary>
+    public DirectoryContent Content { get; private set; } = new(path) { Problem = NotResponding };
+
+    /// <summary>The disk that is open in this directory, or is still being opened or closed.</summary>
+    public LocalDisk? Disk { get; set; }
+
+    public DiskSession? Session { get; set; }
+
+    /// <summary>The reason why the directory has no session.</summary>
+    public string Problem { get; set; } = NotResponding;
+
+    /// <summary>The ID of a disk of which the directory holds a copy. The copy stays unused even if the original goes offline.</summary>
+    public DiskId CopyOf { get; set; }
+
+    /// <summary>The latest probe, which may still be running.</summary>
+    public Task Probe { get; set; } = Task.CompletedTask;
+
+    /// <summary>Delays the reopening of a disk that keeps returning errors.</summary>
+    public ReopenBackoff Backoff { get; } = new();
+
+    public bool IsOnline => Session is { Health.Problem: null };
+
+    /// <summary>Reads the directory. Blocks the calling thread.</summary>
+    public DirectoryContent Examine() => Content = DirectoryContent.Read(FileSystem, path, settings.StoreId);
+
+    /// <summary>Queues blocking work on the directory's thread.</summary>
+    public Task RunAsync(Action<DiskDirectory> work) => _thread.RunAsync(work, this);
+
+    /// <summary>Runs blocking work and waits for a limited time. Returns false if the work is still running or queued.</summary>
+    public async Task<bool> TryRunAsync(Action<DiskDirectory> work, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await RunAsync(work).WaitAsync(settings.Timeout, cancellationToken);
+            return true;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    public void Dispose() => _thread.Dispose();
+
+    /// <summary>Counts the probes that a failed disk must wait. The wait grows with each failure, until the disk has worked for a long time.</summary>
+    internal sealed class ReopenBackoff
+    {
+        private const int FirstWait = 5;
+        private const int MaxWait = 1800;
+        private const int ProbesToForget = 3600;
+
+        private int _nextWait = FirstWait;
+        private int _remaining;
+        private long _healthyProbes;
+
+        public void CountHealthyProbe() => _nextWait = ++_healthyProbes >= ProbesToForget ? FirstWait : _nextWait;
+
+        public void CountFailure() => (_remaining, _nextWait, _healthyProbes) = (_nextWait, Math.Min(MaxWait, 4 * _nextWait), 0);
+
+        /// <summary>Counts a probe of the offline disk. Returns true if the disk may be reopened.</summary>
+        public bool CountOfflineProbe() => (_remaining = Math.Max(0, _remaining - 1)) == 0;
+    }
+}

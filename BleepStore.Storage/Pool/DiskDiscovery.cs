@@ -1,0 +1,183 @@
+using System.Collections.Immutable;
+using System.Runtime.ExceptionServices;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Finds and opens a node's disks at startup, in the configured directories and in those that the node remembers.</summary>
+internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<KnownDisk> remembered, DiskMounts mounts)
+{
+    /// <summary>Returns the disks that the node has used for this store.</summary>
+    /// <exception cref="ForeignStoreException">The list names existing disks of another store, so the metadata is probably missing.</exception>
+    public static ImmutableArray<KnownDisk> ReadList(LocalDiskSettings settings)
+    {
+        if (settings.ListPath is not { } path || KnownDisks.Read(settings.FileSystemOf(path), path) is not { Disks.IsDefault: false } list)
+        {
+            return [];
+        }
+
+        return list.StoreId == settings.StoreId ? [.. list.Disks.DistinctBy(disk => disk.Id)]
+            : settings.Directories.IsEmpty && list.Disks.FirstOrDefault(disk => StorageRoot.IsThere(disk.Path)) is { } foreign
+                ? throw new ForeignStoreException(foreign.Path, list.StoreId, settings.StoreId)
+            : [];
+    }
+
+    public static string Normalize(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+
+    /// <exception cref="PoolChangeException">The directories overlap, or too few are usable.</exception>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var configured = settings.Directories.Select(Normalize).ToList();
+        var known = remembered.RemoveAll(disk => !configured.Contains(disk.Path) && (settings.Drained.Contains(disk.Id) || (settings.IsFirstStart && configured.Count > 0)));
+        configured.ForEach(path => mounts.Add(new DiskDirectory(path, isConfigured: true, settings)));
+        foreach (var path in known.Select(disk => disk.Path).Except(configured, StringComparer.Ordinal))
+        {
+            mounts.Add(new DiskDirectory(path, isConfigured: false, settings));
+        }
+
+        await Task.WhenAll(mounts.Directories.Select(directory => directory.TryRunAsync(static directory => directory.Examine(), cancellationToken)));
+        DropMovedDirectories(known);
+        RejectOverlaps();
+        RejectForeignStore();
+        if (ShouldInitialize(known))
+        {
+            await InitializeAsync(known, cancellationToken);
+            known = known.RemoveAll(disk => mounts.Directories.All(directory => directory.Content.Identity?.Id != disk.Id));
+        }
+
+        foreach (var disk in known)
+        {
+            mounts.Add(disk);
+        }
+
+        await OpenAsync(known, cancellationToken);
+        if (!mounts.Directories.Any(directory => directory.IsOnline))
+        {
+            throw Rejection("None of the disks is usable.", mounts.Directories, directory => directory.Problem);
+        }
+    }
+
+    private static PoolChangeException Rejection(string summary, IEnumerable<DiskDirectory> directories, Func<DiskDirectory, string?> problemOf)
+        => new(summary + string.Concat(directories.Select(directory => $"{Environment.NewLine}  {directory.Path}: {problemOf(directory)}")));
+
+    // A remembered directory is of no further interest if it is another name for a configured one, or if its disk has moved to a configured one.
+    private void DropMovedDirectories(ImmutableArray<KnownDisk> known)
+    {
+        var configured = mounts.Directories.Where(directory => directory.IsConfigured).Select(directory => directory.Content).ToList();
+        foreach (var directory in mounts.Directories.Where(directory => !directory.IsConfigured))
+        {
+            var hasMoved = known.Where(disk => disk.Path == directory.Path).All(disk => configured.Exists(content => content.Identity?.Id == disk.Id));
+            if (configured.Exists(content => content.RealPath == directory.Content.RealPath) || (hasMoved && directory.Content.Identity is null))
+            {
+                mounts.Remove(directory);
+            }
+        }
+    }
+
+    private void RejectOverlaps()
+    {
+        var paths = mounts.Directories.Select(directory => (directory.Path, directory.Content.RealPath)).ToList();
+        if (paths.SelectMany((first, index) => paths.Skip(index + 1).Select(second => DirectoryContent.FindOverlap(first, second))).OfType<string>().FirstOrDefault() is { } overlap)
+        {
+            throw new PoolChangeException(overlap);
+        }
+    }
+
+    private void RejectForeignStore()
+    {
+        var claimed = mounts.Directories.Where(directory => directory.Content.Store is not null).ToList();
+        if (claimed.Count > 0 && claimed.TrueForAll(directory => directory.Content.Store!.StoreId != settings.StoreId))
+        {
+            throw new ForeignStoreException(claimed[0].Path, claimed[0].Content.Store!.StoreId, settings.StoreId);
+        }
+    }
+
+    private bool ShouldInitialize(ImmutableArray<KnownDisk> known)
+    {
+        // One of several empty directories may be the mount point of an intact disk, so a cluster node that remembers several disks waits for them.
+        var isEmpty = mounts.Directories.All(directory => directory.Content.Identity is null);
+        var mayBeUnmounted = settings.Node.Length > 0 && known.Length > 1;
+        return settings.Access == DiskAccess.Serve && (settings.IsFirstStart || (settings.MayStartEmpty && isEmpty && !mayBeUnmounted));
+    }
+
+    private async Task InitializeAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
+    {
+        // A missing parent directory suggests a mistyped path. The default directory of a cluster node is created like that of any other server.
+        var unusable = mounts.Directories
+            .Where(directory => directory.Content.Problem is not null)
+            .Where(directory => !directory.Content.IsMissing || (mounts.Directories.Length > 1 && !Directory.Exists(Path.GetDirectoryName(directory.Path))))
+            .ToList();
+        if (unusable.Count > 0)
+        {
+            throw Rejection("Every disk must be usable at the first start.", unusable, directory => directory.Content.Problem);
+        }
+
+        foreach (var directory in mounts.Directories.Where(directory => directory.Content.Identity is null))
+        {
+            var replaces = known.FirstOrDefault(disk => disk.Path == directory.Path)?.Id ?? default;
+            await LocalDiskSet.ChangeAsync(directory, _ => Initialize(directory, replaces), cancellationToken);
+        }
+    }
+
+    /// <summary>Makes an examined directory a disk. Blocks the calling thread.</summary>
+    public static void Initialize(DiskDirectory directory, DiskId replaces)
+    {
+        directory.FileSystem.CreateDirectory(directory.Path);
+
+        // The lock keeps this from converting the directory of a running server.
+        using (directory.FileSystem.Lock(Path.Join(directory.Path, StorageRoot.LockFileName)))
+        {
+            if (directory.Examine() is { Identity: null, Problem: null } content)
+            {
+                DiskIdentity.Create(directory.FileSystem, directory.Path, hasLegacyBlobs: content.Store is not null, replaces);
+            }
+        }
+
+        directory.Examine();
+    }
+
+    private async Task OpenAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
+    {
+        // Of several directories with the same ID, the original is the one that was used last.
+        var groups = mounts.Directories
+            .OrderByDescending(directory => directory.Content.Store?.HighestBoot)
+            .ThenByDescending(directory => known.Any(disk => disk.Path == directory.Path && disk.Id == directory.Content.Identity?.Id))
+            .GroupBy(directory => directory.Content.Identity?.Id ?? (object)directory);
+        StoreLockedException? locked = null;
+        await Task.WhenAll(groups.Select(async group =>
+        {
+            foreach (var (index, directory) in group.Index())
+            {
+                var opened = directory.RunAsync(_ => Open(directory, isCopy: index > 0));
+                if (directory.Content.Problem != DiskDirectory.NotResponding)
+                {
+                    await opened.WaitAsync(settings.Timeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
+            }
+        }));
+        cancellationToken.ThrowIfCancellationRequested();
+        if (locked is not null)
+        {
+            ExceptionDispatchInfo.Throw(locked);
+        }
+
+        foreach (var disk in mounts.Disks.Cast<LocalDisk>().Where(disk => disk.Session is null))
+        {
+            var directory = mounts.Directories.FirstOrDefault(directory => directory.Path == disk.Known.Path);
+            disk.Explain(directory is { IsOnline: false } ? directory.Problem : "The disk is in none of the node's directories.");
+        }
+
+        void Open(DiskDirectory directory, bool isCopy)
+        {
+            if (mounts.TryOpen(directory) is StoreLockedException e)
+            {
+                locked = e;
+            }
+            else if (isCopy && !directory.IsOnline)
+            {
+                directory.CopyOf = directory.Content.Identity?.Id ?? default;
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Writes one shard to a separate file. The source is read on the caller's side, so a slow source occupies none of the disk's threads.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "WriteAsync releases the file and the buffer.")]
+internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length, ICrashPoints crashPoints)
+{
+    private const int BlockSize = 4096;
+
+    private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly string _temporary = session.NextTemporaryPath();
+    private Task _work = Task.CompletedTask;
+    private IStorageFile? _file;
+    private BlobWriter? _writer;
+    private long _admitted;
+    private long _settled;
+    private bool _isPublished;
+
+    public async ValueTask WriteAsync(Stream content, bool mayReplace, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await AdmitAsync(length ?? 0, cancellationToken);
+            await RunAsync(Create, cancellationToken);
+            while (await content.ReadAsync(_writer!.Space, cancellationToken) is > 0 and var read)
+            {
+                if (_writer.Advance(read))
+                {
+                    await AdmitAsync(_writer.Length, cancellationToken);
+                    await RunAsync(WriteBuffer, cancellationToken);
+                }
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+            await AdmitAsync(_writer.Length, cancellationToken);
+            await RunAsync(Finish, cancellationToken);
+            await session.WaitAsync(_work = PublishAsync(mayReplace, cancellationToken), cancellationToken);
+        }
+        catch
+        {
+            await session.CleanUpAsync(_work, Release).WaitAsync(CleanupTimeout, session.Health.Failed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        _ = session.CleanUpAsync(_work, Release);
+    }
+
+    private ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => session.WaitAsync(_work = session.Start(calls), cancellationToken);
+
+    private async ValueTask AdmitAsync(long dataLength, CancellationToken cancellationToken)
+    {
+        var needed = (BlobLayout.StoredLength(dataLength) + BlockSize - 1) / BlockSize * BlockSize;
+        if (needed > _admitted)
+        {
+            await session.AdmitAsync(needed - _admitted, cancellationToken);
+            _admitted = needed;
+        }
+    }
+
+    private void Create()
+    {
+        session.Files.RequireMounted();
+        _file = session.Files.CreateFile(_temporary, LocalObjectStorage.GetPreallocationSize(length));
+        _writer = new BlobWriter(_file, id, length);
+
+        // The length is zero if the file system cannot preallocate.
+        Settle(_file.Length);
+    }
+
+    private void WriteBuffer()
+    {
+        _writer!.WriteBuffer();
+        Settle(_writer.Length);
+    }
+
+    private void Finish()
+    {
+        _writer!.Finish();
+        _writer.Dispose();
+        _writer = null;
+        Settle(_admitted);
+        crashPoints.Hit(BlobCrashPoints.Written);
+    }
+
+    private async Task PublishAsync(bool mayReplace, CancellationToken cancellationToken)
+    {
+        await session.Storage.PublishAsync(_file!, _temporary, id, mayReplace, cancellationToken);
+        _isPublished = true;
+    }
+
+    private void Settle(long allocated)
+    {
+        if (allocated > _settled)
+        {
+            session.Space.Settle(allocated - _settled);
+            _settled = allocated;
+        }
+    }
+
+    private void Release()
+    {
+        Settle(_admitted);
+        _writer?.Dispose();
+        _file?.Dispose();
+        if (_file is not null && !_isPublished)
+        {
+            session.Files.TryDelete(_temporary);
+        }
+    }
+}

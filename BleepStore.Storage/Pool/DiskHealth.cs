@@ -1,0 +1,119 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Storage.FileSystem;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Tracks the file calls of an open disk and decides when the disk has failed. A failure is final: the disk must be reopened. Thread-safe.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle.")]
+internal sealed class DiskHealth
+{
+    private const int MaxConsecutiveWriteErrors = 3;
+    private const int OutOfMemory = 12;
+    private const int AlreadyExists = 17;
+    private const int TooManyFilesInSystem = 23;
+    private const int TooManyFiles = 24;
+
+    private readonly Lock _lock = new();
+    private readonly CancellationTokenSource _failed = new();
+    private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // The probe count at the start of each running call, oldest first. Unlike a clock, the count stands still while the process is suspended.
+    private readonly LinkedList<long> _calls = new();
+    private long _probes;
+    private int _writeErrors;
+    private volatile string? _problem;
+
+    /// <summary>The reason for the failure, or null while the disk works.</summary>
+    public string? Problem => _problem;
+
+    /// <summary>True if the disk failed because it returned errors, and not because it was unmounted or hung.</summary>
+    public bool HasIoErrors { get; private set; }
+
+    /// <summary>True if a write has failed since the last successful sync.</summary>
+    public bool IsSuspect => Volatile.Read(ref _writeErrors) > 0;
+
+    public CancellationToken Failed => _failed.Token;
+
+    /// <summary>Completes when the disk has failed and its last call has returned.</summary>
+    public Task Stopped => _stopped.Task;
+
+    /// <summary>Returns true for an error that says nothing about the disk, such as running out of file descriptors.</summary>
+    public static bool IsProcessError(Exception exception) => exception is IOException { HResult: OutOfMemory or TooManyFilesInSystem or TooManyFiles };
+
+    /// <summary>Registers a file call until the result is disposed.</summary>
+    /// <exception cref="StorageUnavailableException">The disk has failed.</exception>
+    public Call Enter() => TryEnter() ?? throw new StorageUnavailableException(_problem!);
+
+    /// <summary>Registers a file call until the result is disposed. Returns null if the disk has failed.</summary>
+    public Call? TryEnter()
+    {
+        lock (_lock)
+        {
+            return _problem is null ? new Call(this, _calls.AddLast(_probes)) : null;
+        }
+    }
+
+    /// <summary>Counts a probe. Returns the number of probes for which the oldest call has been running.</summary>
+    public long CountProbe()
+    {
+        lock (_lock)
+        {
+            _probes++;
+            return _probes - (_calls.First?.Value ?? _probes);
+        }
+    }
+
+    public void RecordSync() => Volatile.Write(ref _writeErrors, 0);
+
+    public void RecordWriteError(Exception exception)
+    {
+        if (exception is DurabilityLostException)
+        {
+            Fail($"{exception.Message}.", hasIoErrors: true);
+        }
+        else if (exception is UnauthorizedAccessException or (IOException { HResult: not AlreadyExists } and not StorageFullException) && !IsProcessError(exception)
+            && Interlocked.Increment(ref _writeErrors) >= MaxConsecutiveWriteErrors)
+        {
+            Fail($"Several writes failed. {exception.Message}", hasIoErrors: true);
+        }
+    }
+
+    /// <summary>Rejects all further calls and releases the operations that wait for the disk. The first reason is kept.</summary>
+    public void Fail(string problem, bool hasIoErrors = false)
+    {
+        lock (_lock)
+        {
+            if (_problem is not null)
+            {
+                return;
+            }
+
+            (HasIoErrors, _problem) = (hasIoErrors, problem);
+            if (_calls.Count == 0)
+            {
+                _stopped.TrySetResult();
+            }
+        }
+
+        // The waiting operations must not continue on this thread, which may hold the lock of a pack.
+        _ = _failed.CancelAsync();
+    }
+
+    private void Exit(LinkedListNode<long> call)
+    {
+        lock (_lock)
+        {
+            _calls.Remove(call);
+            if (_problem is not null && _calls.Count == 0)
+            {
+                _stopped.TrySetResult();
+            }
+        }
+    }
+
+    /// <summary>A running file call.</summary>
+    internal readonly struct Call(DiskHealth health, LinkedListNode<long> node) : IDisposable
+    {
+        public void Dispose() => health.Exit(node);
+    }
+}

@@ -1,0 +1,238 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Matches a node's directories with its disks by the IDs that the directories contain, and opens the disks. Methods that take a directory block,
+/// and must run on that directory's thread.
+/// </summary>
+internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<KnownDisk> remembered)
+{
+    private readonly Lock _lock = new();
+    private readonly Lock _saveLock = new();
+    private readonly StrongBox<uint> _packSequence = new();
+    private readonly ConcurrentDictionary<string, DiskSpaceBudget.Counters> _devices = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<DiskId, bool> _claimed = new();
+    private ImmutableArray<KnownDisk> _saved = remembered;
+    private volatile uint _boot;
+    private volatile bool _isClosed;
+
+    public ImmutableArray<DiskDirectory> Directories { get; private set; } = [];
+
+    public ImmutableArray<IDisk> Disks { get; private set; } = [];
+
+    /// <summary>The number of this server start, or 0 until it is known.</summary>
+    public uint Boot { get => _boot; set => _boot = value; }
+
+    public void Add(DiskDirectory directory) => Change(() => Directories = Directories.Add(directory));
+
+    public void Add(KnownDisk known) => Change(() => Disks = Disks.Add(new LocalDisk(known, settings)));
+
+    public void Remove(DiskDirectory directory)
+    {
+        Change(() => Directories = Directories.Remove(directory));
+        directory.Dispose();
+    }
+
+    public void Remove(LocalDisk disk) => Change(() => Disks = Disks.Remove(disk));
+
+    /// <summary>Returns the offline disk that was last seen in a directory.</summary>
+    public LocalDisk? FindOffline(DiskDirectory directory) => Disks.Cast<LocalDisk>().FirstOrDefault(disk => disk.Session is null && disk.Known.Path == directory.Path);
+
+    /// <summary>Checks an open disk, or opens the disk that has appeared in the directory.</summary>
+    public void Probe(DiskDirectory directory)
+    {
+        if (directory.Session is { } session)
+        {
+            if (directory.IsOnline)
+            {
+                session.Probe();
+                directory.Backoff.CountHealthyProbe();
+            }
+
+            if (directory.IsOnline || !session.CloseAsync().IsCompleted)
+            {
+                return;
+            }
+
+            directory.Problem = session.Health.Problem!;
+            Change(() => (directory.Session, directory.Disk) = (null, null));
+            if (session.Health.HasIoErrors)
+            {
+                directory.Backoff.CountFailure();
+            }
+        }
+
+        // A directory that has changed is reported at once. Only the reopening of the same disk is delayed.
+        var isDue = directory.Backoff.CountOfflineProbe();
+        if ((directory.Examine().Identity is not { } identity || isDue || identity.Id != FindOffline(directory)?.Id) && TryOpen(directory) is null && directory.IsOnline)
+        {
+            TrySave();
+        }
+    }
+
+    /// <summary>Opens the disk in a directory that has been examined, or records why that is not possible.</summary>
+    /// <returns>The exception that prevented it, if any.</returns>
+    public Exception? TryOpen(DiskDirectory directory)
+    {
+        if ((FindProblem(directory) ?? Reserve(directory)) is { } problem)
+        {
+            Explain(directory, problem);
+            return null;
+        }
+
+        var (content, disk) = (directory.Content, directory.Disk!);
+        try
+        {
+            var device = DiskDevice.Of(content.RealPath);
+            var space = new DiskSpaceBudget(_devices.GetOrAdd(device, static _ => new()), settings.MinFree);
+            var session = directory.Session = DiskSession.Open(directory.Path, disk.Id, device, space, _packSequence, settings);
+            Claim(directory);
+            Change(() =>
+            {
+                disk.Attach(content.Identity!, session);
+                Disks = Disks.Contains(disk) ? Disks : Disks.Add(disk);
+            });
+            if (_isClosed)
+            {
+                _ = session.CloseAsync();
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            Change(() => directory.Disk = null);
+            Explain(directory, e is UnauthorizedAccessException ? $"The directory is read-only, or the server's user may not write to it. {e.Message}" : e.Message);
+            return e;
+        }
+    }
+
+    /// <summary>Records this server start on an open disk, which allows writes. Fails the disk if that is not possible.</summary>
+    public void Claim(DiskDirectory directory)
+    {
+        if (directory is not { IsOnline: true, Disk.Id: var id, Session: { Root: { Boot: null } root } session } || Boot == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            if (root.HighestBoot == Boot && _claimed.ContainsKey(id))
+            {
+                root.Resume();
+            }
+            else if (root.HighestBoot >= Boot)
+            {
+                session.Health.Fail("The disk was used by a server start that the metadata does not know. Restart the server.", hasIoErrors: true);
+            }
+            else
+            {
+                _claimed[id] = true;
+                root.Claim(settings.StoreId, Boot);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            session.Health.Fail(e.Message, hasIoErrors: true);
+        }
+    }
+
+    /// <summary>Durably records the disks and their directories, if they have changed.</summary>
+    public void Save()
+    {
+        lock (_saveLock)
+        {
+            ImmutableArray<KnownDisk> current = [.. Disks.Cast<LocalDisk>().Select(disk => disk.Known)];
+            if (settings is { Access: DiskAccess.Serve, ListPath: { } path } && !current.SequenceEqual(_saved))
+            {
+                new KnownDisks(DiskFiles.Format, settings.StoreId, current).Write(settings.FileSystemOf(path), path);
+                _saved = current;
+            }
+        }
+    }
+
+    /// <summary>Closes all disks. Does not wait for a hung disk.</summary>
+    public async Task CloseAsync()
+    {
+        _isClosed = true;
+        await Task.WhenAll(Directories.Select(async directory =>
+        {
+            if (directory.Session?.Health is { Problem: not null, Stopped.IsCompleted: false })
+            {
+                _ = directory.Session.CloseAsync();
+            }
+            else
+            {
+                await CloseAsync(directory).WaitAsync(settings.Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            directory.Dispose();
+        }));
+
+        static async Task CloseAsync(DiskDirectory directory)
+        {
+            await directory.Probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await (directory.Session?.CloseAsync() ?? Task.CompletedTask);
+        }
+    }
+
+    private void TrySave()
+    {
+        try
+        {
+            Save();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The disk is in a directory that the next start examines too, so that start records it.
+        }
+    }
+
+    private string? FindProblem(DiskDirectory directory)
+    {
+        var (content, path) = (directory.Content, directory.Path);
+        if (content.Problem is not null || content.Identity is not { Id: var id })
+        {
+            return content.Problem ?? (FindOffline(directory) is null
+                ? $"The directory is not a disk yet. To use it, run 'bleepstore disk add {path}'."
+                : $"The directory has no {DiskIdentity.FileName}. Mount the disk, or run 'bleepstore disk replace {path}' if this is a new drive.");
+        }
+
+        return settings.OfOtherNodes.TryGetValue(id, out var node) && Disks.All(disk => disk.Id != id)
+            ? $"The directory holds disk {id} of node {node}, or a copy of it. Use an empty directory."
+            : directory.CopyOf == id ? directory.Problem : null;
+    }
+
+    private string? Reserve(DiskDirectory directory)
+    {
+        var identity = directory.Content.Identity!;
+        lock (_lock)
+        {
+            if (Directories.FirstOrDefault(other => other.Disk?.Id == identity.Id) is { } holder)
+            {
+                return $"The directory holds a copy of disk {identity.Id}, which is in use at {holder.Path}. Empty the directory to use it as a new disk.";
+            }
+
+            directory.Disk = Disks.Cast<LocalDisk>().FirstOrDefault(disk => disk.Id == identity.Id)
+                ?? new LocalDisk(new KnownDisk(identity.Id, directory.Path, identity.HasLegacyBlobs), settings);
+            return null;
+        }
+    }
+
+    private void Explain(DiskDirectory directory, string problem)
+    {
+        directory.Problem = problem;
+        FindOffline(directory)?.Explain(problem);
+    }
+
+    private void Change(Action change)
+    {
+        lock (_lock)
+        {
+            change();
+        }
+    }
+}

@@ -1,0 +1,170 @@
+using System.Buffers;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Reads a range of a shard on its disk's threads. The data passes through a private buffer, because a blocked read can return at any later time.</summary>
+internal sealed class DiskReadStream : ReadOnlyStream
+{
+    /// <summary>Large enough to amortize the switch between threads.</summary>
+    public const int BufferSize = 4 * BlobLayout.FrameSize;
+
+    private readonly DiskSession _session;
+    private readonly StoredBlob _shard;
+    private readonly long _end;
+    private readonly byte[] _buffer;
+    private BlobReadStream? _file;
+    private Task _work = Task.CompletedTask;
+    private BlobCorruptException? _corruption;
+    private long _position;
+    private int _filled;
+    private int _consumed;
+    private bool _isMissing;
+    private bool _isFilling;
+    private bool _isDisposed;
+
+    private DiskReadStream(DiskSession session, StoredBlob shard, long offset, long length)
+    {
+        (_session, _shard, _position, _end) = (session, shard, offset, offset + length);
+        _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(length, BufferSize));
+    }
+
+    /// <summary>Opens the range and reads its first frames. Returns null if the disk is mounted and does not hold the shard.</summary>
+    public static async ValueTask<DiskReadStream?> OpenAsync(DiskSession session, StoredBlob shard, long offset, long length, CancellationToken cancellationToken)
+    {
+        var stream = new DiskReadStream(session, shard, offset, length);
+        var isOpen = false;
+        try
+        {
+            await session.WaitAsync(stream._work = session.Start(stream.Open), cancellationToken);
+            if (stream is { _filled: 0, _corruption: { } corruption })
+            {
+                throw corruption;
+            }
+
+            isOpen = !stream._isMissing;
+            return isOpen ? stream : null;
+        }
+        finally
+        {
+            if (!isOpen)
+            {
+                await stream.DisposeAsync();
+            }
+        }
+    }
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        var count = Math.Min(buffer.Length, await FillAsync(cancellationToken));
+        _buffer.AsSpan(_consumed, count).CopyTo(buffer.Span);
+        _consumed += count;
+        return count;
+    }
+
+    /// <summary>Verifies the rest of the range without copying it.</summary>
+    public async ValueTask SkipToEndAsync(CancellationToken cancellationToken)
+    {
+        while (await FillAsync(cancellationToken) > 0)
+        {
+            _consumed = _filled;
+        }
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing && !_isDisposed)
+        {
+            _isDisposed = true;
+            if (_work.IsCompleted && _file is null)
+            {
+                Release();
+            }
+            else
+            {
+                _ = _session.CleanUpAsync(_work, Release);
+            }
+        }
+
+        base.Dispose(disposing);
+    }
+
+    /// <summary>Returns the number of buffered bytes, which is 0 only at the end.</summary>
+    private async ValueTask<int> FillAsync(CancellationToken cancellationToken)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        cancellationToken.ThrowIfCancellationRequested();
+        if (!_isFilling && _consumed == _filled && _file is not null)
+        {
+            (_work, _isFilling) = (_session.Start(Fill), true);
+        }
+
+        // After a cancellation, the next read waits for the same work.
+        if (_isFilling)
+        {
+            await _session.WaitAsync(_work, cancellationToken);
+            _isFilling = false;
+        }
+
+        return _consumed == _filled && _corruption is not null ? throw _corruption : _filled - _consumed;
+    }
+
+    private void Open() => Guard(() =>
+    {
+        _file = _session.Storage.Open(_shard, _position, _end - _position);
+        if (_file is null)
+        {
+            _session.Files.RequireMounted();
+            _isMissing = true;
+            return;
+        }
+
+        ReadFrames();
+    });
+
+    private void Fill() => Guard(ReadFrames);
+
+    // Reading one frame at a time keeps the intact frames that precede a corrupt one.
+    private void ReadFrames()
+    {
+        (_filled, _consumed) = (0, 0);
+        while (_position < _end && (int)Math.Min(_end - _position, BlobLayout.FrameSize - (_position % BlobLayout.FrameSize)) is var count && count <= _buffer.Length - _filled)
+        {
+            _file!.ReadExactly(_buffer.AsSpan(_filled, count));
+            (_filled, _position) = (_filled + count, _position + count);
+        }
+
+        if (_position == _end)
+        {
+            CloseFile();
+        }
+    }
+
+    private void Guard(Action read)
+    {
+        try
+        {
+            read();
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or (IOException and not StorageUnavailableException) && !DiskHealth.IsProcessError(e))
+        {
+            CloseFile();
+
+            // The error affects only this shard if the rest of the disk is still readable.
+            _session.Files.RequireMounted();
+            _corruption = e as BlobCorruptException ?? new BlobCorruptException(_shard.Id, $"it cannot be read from {_session.Root.Path}: {e.Message}");
+        }
+    }
+
+    private void CloseFile()
+    {
+        _file?.Dispose();
+        _file = null;
+    }
+
+    private void Release()
+    {
+        CloseFile();
+        ArrayPool<byte>.Shared.Return(_buffer);
+    }
+}

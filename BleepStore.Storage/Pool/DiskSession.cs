@@ -1,0 +1,225 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// A disk from the time it is opened until it fails. All file calls run on the session's own threads. A caller stops waiting when the disk fails,
+/// so the calls must use only memory that the caller does not reuse.
+/// </summary>
+internal sealed class DiskSession
+{
+    private const int MaxThreads = 16;
+    private const int MaxQueuedCalls = 4096;
+    private const int ProbesPerWriteTest = 30;
+
+    private readonly SyncThreads _threads = new(MaxThreads);
+    private readonly LocalDiskSettings _settings;
+    private readonly Lazy<Task> _closed;
+    private int _queued;
+    private long _temporaryFiles;
+    private long _probes;
+
+    private DiskSession(StorageRoot root, WatchedFileSystem files, DiskHealth health, string device, DiskSpaceBudget space, LocalDiskSettings settings)
+    {
+        (Root, Files, Health, Device, Space, _settings) = (root, files, health, device, space, settings);
+        Measure();
+        TestWrite();
+        Storage = new LocalObjectStorage(root, settings.CrashPoints, settings.Packs, settings.Time, MaxThreads);
+        _closed = new Lazy<Task>(() => Task.Run(CloseCoreAsync));
+    }
+
+    public StorageRoot Root { get; }
+
+    public WatchedFileSystem Files { get; }
+
+    public DiskHealth Health { get; }
+
+    public LocalObjectStorage Storage { get; }
+
+    public DiskSpaceBudget Space { get; }
+
+    public string Device { get; }
+
+    public long TotalBytes { get; private set; }
+
+    /// <summary>Locks and recovers a disk. Blocks the calling thread.</summary>
+    public static DiskSession Open(string path, DiskId id, string device, DiskSpaceBudget space, StrongBox<uint> packSequence, LocalDiskSettings settings)
+    {
+        var health = new DiskHealth();
+        var files = new WatchedFileSystem(settings.FileSystemOf(path), health, path, id);
+        var root = settings.Access == DiskAccess.ReadOnly ? StorageRoot.Inspect(files, path) : StorageRoot.Open(files, path);
+        try
+        {
+            root.PackSequence = packSequence;
+            return new DiskSession(root, files, health, device, space, settings);
+        }
+        catch
+        {
+            root.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Returns a new path that is cleaned up when the disk is next opened.</summary>
+    public string NextTemporaryPath() => Path.Join(Root.Temporary, string.Create(CultureInfo.InvariantCulture, $"{Interlocked.Increment(ref _temporaryFiles):x16}.shard"));
+
+    /// <summary>Queues file calls. Pass the result to <see cref="WaitAsync"/>.</summary>
+    /// <exception cref="StorageUnavailableException">The disk has failed, or its queue is full.</exception>
+    public Task Start(Action calls)
+    {
+        if (Interlocked.Increment(ref _queued) <= MaxQueuedCalls && Health.Problem is null)
+        {
+            return Enqueue(calls);
+        }
+
+        Interlocked.Decrement(ref _queued);
+        throw Health.Problem is { } problem ? Unavailable(problem) : new StorageUnavailableException($"Disk {Root.Path} has too many queued operations.", isThrottled: true);
+    }
+
+    public ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => WaitAsync(Start(calls), cancellationToken);
+
+    /// <summary>Waits for work on the disk's threads. The work may still be running when this method throws.</summary>
+    /// <exception cref="StorageUnavailableException">The disk has failed or returned an error.</exception>
+    public async ValueTask WaitAsync(Task work, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await work.WaitAsync(Health.Failed).WaitAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException && !cancellationToken.IsCancellationRequested && Health.Problem is { } problem)
+        {
+            throw Unavailable(problem);
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or (IOException and not (StorageFullException or BlobCorruptException or EndOfStreamException)))
+        {
+            throw Unavailable(Health.Problem ?? e.Message, e);
+        }
+    }
+
+    /// <summary>Releases files and buffers on the disk's threads after the work that uses them has ended, even if the disk has failed.</summary>
+    public async Task CleanUpAsync(Task work, Action cleanUp)
+    {
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Interlocked.Increment(ref _queued);
+        await Enqueue(cleanUp).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Admits a write of the given size. Pass the size to <see cref="DiskSpaceBudget.Settle"/> afterward.</summary>
+    /// <exception cref="StorageFullException">The write would use the reserved space.</exception>
+    public async ValueTask AdmitAsync(long bytes, CancellationToken cancellationToken)
+    {
+        if (Space.TryAdmit(bytes))
+        {
+            return;
+        }
+
+        // Admitted writes may have failed or been deleted, so measure again before rejecting.
+        await RunAsync(Measure, cancellationToken);
+        if (!Space.TryAdmit(bytes))
+        {
+            throw new StorageFullException($"Disk {Root.Path} is full: the write would leave less free space than storage.min_free.");
+        }
+    }
+
+    /// <summary>Fails the disk if it was unmounted or no longer accepts writes, and measures its free space. Blocks the calling thread.</summary>
+    public void Probe()
+    {
+        try
+        {
+            Files.RequireMounted();
+            Measure();
+            if (++_probes % ProbesPerWriteTest == 0 || Health.IsSuspect)
+            {
+                TestWrite();
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (!DiskHealth.IsProcessError(e))
+            {
+                Health.Fail(e.Message, hasIoErrors: true);
+            }
+        }
+    }
+
+    /// <summary>Closes the files and releases the lock. On a hung disk, this completes only after the last call has returned.</summary>
+    public Task CloseAsync() => _closed.Value;
+
+    private async Task CloseCoreAsync()
+    {
+        if (Health.Problem is not null)
+        {
+            // A late call must not change the directory after the next session has recovered it.
+            await Health.Stopped;
+        }
+
+        try
+        {
+            await Storage.DisposeAsync();
+        }
+        catch (IOException)
+        {
+            // Only the index of the last pack is affected, and it is rebuilt when it is needed.
+        }
+        finally
+        {
+            Health.Fail("The disk was closed.");
+            _threads.Dispose();
+            Root.Dispose();
+        }
+    }
+
+    private Task Enqueue(Action calls)
+    {
+        try
+        {
+            return _threads.RunAsync(static job => job.Session.Run(job.Calls), (Session: this, Calls: calls));
+        }
+        catch (ObjectDisposedException)
+        {
+            // The session is closed, so every file call except closing a file throws without touching the disk.
+            return Task.Run(calls);
+        }
+    }
+
+    private void Run(Action calls)
+    {
+        Interlocked.Decrement(ref _queued);
+        calls();
+    }
+
+    private void Measure()
+    {
+        TotalBytes = Files.Watch(() => new DriveInfo(Root.Path).TotalSize);
+        Space.Measure(() => Files.FreeBytes(Root.Path), TotalBytes);
+    }
+
+    private void TestWrite()
+    {
+        if (_settings.Access != DiskAccess.Serve)
+        {
+            return;
+        }
+
+        var path = NextTemporaryPath();
+        try
+        {
+            using var file = Files.CreateFile(path, preallocateBytes: 0);
+            file.Write("healthy\n"u8, 0);
+            file.Sync();
+        }
+        catch (StorageFullException)
+        {
+            // A full disk still serves reads and deletes.
+        }
+        finally
+        {
+            Files.TryDelete(path);
+        }
+    }
+
+    private StorageUnavailableException Unavailable(string problem, Exception? cause = null) => new($"Disk {Root.Path} is unavailable. {problem}", innerException: cause);
+}

@@ -1,0 +1,252 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Local.Packs;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>A disk of this node. It stores shards as local blobs, and keeps its identity while its <see cref="DiskSession"/> fails and is reopened.</summary>
+internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : ILocalDisk
+{
+    private readonly ConcurrentDictionary<BlobId, ShardLock> _locks = new();
+    private volatile State _state = new(known, Replaces: default, Session: null, "The disk has not responded yet.");
+
+    public DiskId Id { get; } = known.Id;
+
+    public DiskStatus Status
+    {
+        get
+        {
+            var (place, replaces, session, problem) = _state;
+            problem ??= session!.Health.Problem;
+            return new DiskStatus(settings.Node, place.Path)
+            {
+                Zone = settings.Zone,
+                Device = session?.Device ?? "",
+                Problem = problem,
+                TotalBytes = session?.TotalBytes ?? 0,
+                AvailableBytes = problem is null ? session!.Space.AvailableBytes : 0,
+                HasLegacyBlobs = place.HasLegacyBlobs,
+                Replaces = replaces,
+            };
+        }
+    }
+
+    /// <summary>The directory in which the disk was last seen.</summary>
+    public KnownDisk Known => _state.Place;
+
+    /// <summary>The open session, or null while the disk is offline.</summary>
+    public DiskSession? Session => _state.Session is { Health.Problem: null } session ? session : null;
+
+    public void Attach(DiskIdentity identity, DiskSession session)
+        => _state = new State(new KnownDisk(Id, session.Root.Path, identity.HasLegacyBlobs), identity.Replaces, session, Problem: null);
+
+    /// <summary>Updates the reason why the disk is offline. Does nothing if the disk is online.</summary>
+    public void Explain(string problem)
+    {
+        var state = _state;
+        if (state.Session is not { Health.Problem: null })
+        {
+            Interlocked.CompareExchange(ref _state, state with { Problem = problem }, state);
+        }
+    }
+
+    /// <summary>Runs file calls on the disk's threads, after checking that it is mounted. The calls may still be running when this method throws.</summary>
+    /// <exception cref="StorageUnavailableException">The disk is offline or returned an error.</exception>
+    public async ValueTask UseRootAsync(Action<StorageRoot> calls, CancellationToken cancellationToken)
+    {
+        var session = GetSession();
+        await session.RunAsync(
+            () =>
+            {
+                session.Files.RequireMounted();
+                calls(session.Root);
+            },
+            cancellationToken);
+    }
+
+    public async ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        if (isRepair)
+        {
+            await WaitForLockAsync(shard, cancellationToken);
+        }
+
+        var session = GetSession();
+        if (session.Root.Boot is null)
+        {
+            throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
+        }
+
+        if (length <= settings.Packs.Threshold && await TryAppendAsync(session, shard, content, length.Value, isRepair, cancellationToken) is { } locator)
+        {
+            return locator;
+        }
+
+        await new DiskFileWrite(session, shard, length, settings.CrashPoints).WriteAsync(content, isRepair, cancellationToken);
+        return "";
+    }
+
+    public async ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        ArgumentOutOfRangeException.ThrowIfNegative(length);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(length, shard.Length - offset);
+        cancellationToken.ThrowIfCancellationRequested();
+        return await DiskReadStream.OpenAsync(GetSession(), ToBlob(shard), offset, length, cancellationToken);
+    }
+
+    public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
+    {
+        await WaitForLockAsync(shard.Id, cancellationToken);
+        var session = GetSession();
+        try
+        {
+            if (shard.Locator.Length > 0)
+            {
+                await CloseUnlinkedPackAsync(session, shard, cancellationToken);
+            }
+
+            await using var content = await DiskReadStream.OpenAsync(session, ToBlob(shard), 0, shard.Length, cancellationToken);
+            if (content is null)
+            {
+                return ShardState.Missing;
+            }
+
+            await content.SkipToEndAsync(cancellationToken);
+            return ShardState.Intact;
+        }
+        catch (BlobCorruptException)
+        {
+            return ShardState.Corrupt;
+        }
+    }
+
+    public async ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken)
+    {
+        var session = GetSession();
+        if (session.Root.IsReadOnly)
+        {
+            throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
+        }
+
+        // The first check protects the replicas of another disk at this path. The second one proves that a file that was not found is really gone.
+        await session.RunAsync(session.Files.RequireMounted, cancellationToken);
+        await session.WaitAsync(RemoveAsync(), cancellationToken);
+        await session.RunAsync(session.Files.RequireMounted, cancellationToken);
+
+        async Task RemoveAsync() => await session.Storage.DeleteAsync(ToBlob(shard), cancellationToken);
+    }
+
+    public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var session = GetSession();
+        var files = Enumerable.Range(0, byte.MaxValue + 1).Select(session.Storage.ListFiles);
+        foreach (var group in files.Concat(session.Storage.Packs.Directory.All().Select(ListPack)))
+        {
+            var shards = new List<Shard>();
+            await session.RunAsync(() => Collect(group, shards), cancellationToken);
+            foreach (var shard in shards)
+            {
+                yield return shard;
+            }
+        }
+
+        await session.RunAsync(session.Files.RequireMounted, cancellationToken);
+
+        static void Collect(IEnumerable<StoredBlob> blobs, List<Shard> shards)
+        {
+            try
+            {
+                shards.AddRange(blobs.Select(blob => new Shard(blob.Id, blob.Locator, blob.Length)));
+            }
+            catch (DirectoryNotFoundException)
+            {
+                // The directory's shards are gone, unless the final check finds the disk unmounted.
+            }
+        }
+    }
+
+    public async ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken)
+    {
+        var held = new ShardLock(_locks, shard);
+        while (!_locks.TryAdd(shard, held))
+        {
+            await WaitForLockAsync(shard, cancellationToken);
+        }
+
+        return held;
+    }
+
+    private static StoredBlob ToBlob(Shard shard) => new(shard.Id, LocalObjectStorage.BackendName, shard.Locator, shard.Length, BlobLayout.StoredLength(shard.Length));
+
+    private static IEnumerable<StoredBlob> ListPack(Pack pack)
+    {
+        PackEntry[] entries = [];
+        try
+        {
+            entries = pack.ReadTable()?.ToArray() ?? [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException && !DiskHealth.IsProcessError(e))
+        {
+            // The error is reported when one of the pack's shards is read.
+        }
+
+        foreach (var entry in entries.Where(entry => !entry.IsDead))
+        {
+            yield return entry.ToBlob(pack.Number);
+        }
+    }
+
+    private static async ValueTask<string?> TryAppendAsync(DiskSession session, BlobId shard, Stream content, long length, bool isRepair, CancellationToken cancellationToken)
+    {
+        var (packs, size) = (session.Storage.Packs, PackLayout.EntryLength(length));
+        await session.AdmitAsync(size, cancellationToken);
+        try
+        {
+            if (await packs.TryBufferAsync(shard, content, length, cancellationToken) is not { } append)
+            {
+                return null;
+            }
+
+            append.MayExist = isRepair;
+            var appended = packs.AppendAsync(append, cancellationToken);
+            await session.WaitAsync(appended, cancellationToken);
+            return (await appended).Locator;
+        }
+        finally
+        {
+            session.Space.Settle(size);
+        }
+    }
+
+    private static async ValueTask CloseUnlinkedPackAsync(DiskSession session, Shard shard, CancellationToken cancellationToken)
+    {
+        Pack? unlinked = null;
+        await session.RunAsync(() => unlinked = session.Storage.Packs.FindUnlinked(ToBlob(shard)), cancellationToken);
+        if (unlinked is not null)
+        {
+            await session.WaitAsync(CloseAsync(), cancellationToken);
+        }
+
+        async Task CloseAsync() => await session.Storage.Packs.CloseAsync(unlinked);
+    }
+
+    private DiskSession GetSession() => Session ?? throw new StorageUnavailableException($"Disk {Known.Path} is offline. {Status.Problem}");
+
+    private Task WaitForLockAsync(BlobId shard, CancellationToken cancellationToken)
+        => _locks.TryGetValue(shard, out var held) ? held.Task.WaitAsync(cancellationToken) : Task.CompletedTask;
+
+    /// <param name="Problem">Null if the session decides whether the disk is online.</param>
+    private sealed record State(KnownDisk Place, DiskId Replaces, DiskSession? Session, string? Problem);
+
+    private sealed class ShardLock(ConcurrentDictionary<BlobId, ShardLock> locks, BlobId shard) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable
+    {
+        public void Dispose()
+        {
+            locks.TryRemove(KeyValuePair.Create(shard, this));
+            TrySetResult();
+        }
+    }
+}

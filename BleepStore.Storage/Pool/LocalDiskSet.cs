@@ -1,0 +1,230 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The disks of this node. A periodic probe takes hung, unmounted and failing disks offline, and reopens the disks that return.</summary>
+internal sealed class LocalDiskSet : IDiskSet
+{
+    private readonly LocalDiskSettings _settings;
+    private readonly DiskMounts _mounts;
+    private readonly SemaphoreSlim _changes = new(1);
+    private readonly CancellationTokenSource _stop = new();
+    private Task _probes = Task.CompletedTask;
+    private bool _isDisposed;
+
+    private LocalDiskSet(LocalDiskSettings settings, DiskMounts mounts) => (_settings, _mounts, Nodes) = (settings, mounts, [settings.Node]);
+
+    public ImmutableArray<IDisk> Disks => _mounts.Disks;
+
+    public ImmutableArray<string> Nodes { get; }
+
+    /// <summary>The directories that hold no online disk, including those whose disk is unknown.</summary>
+    public ImmutableArray<DiskStatus> Unusable =>
+    [
+        .. _mounts.Directories.Where(directory => !directory.IsOnline)
+            .Select(directory => new DiskStatus(_settings.Node, directory.Path) { Zone = _settings.Zone, Problem = directory.Session?.Health.Problem ?? directory.Problem }),
+    ];
+
+    /// <summary>The directories that are in use although the configuration does not list them.</summary>
+    public ImmutableArray<string> Unconfigured => [.. _mounts.Directories.Where(directory => !directory.IsConfigured).Select(directory => directory.Path)];
+
+    /// <summary>The paths of all directories, without symbolic links.</summary>
+    public ImmutableArray<string> RealPaths => [.. _mounts.Directories.Select(directory => directory.Content.RealPath)];
+
+    /// <summary>The latest server start that an online disk has recorded, or 0 if all disks are new.</summary>
+    public uint HighestBoot => _mounts.Directories.Max(directory => directory.Session?.Root.HighestBoot) ?? 0;
+
+    /// <summary>Locks and opens the node's disks. Call <see cref="ClaimAsync"/> before the first write.</summary>
+    /// <exception cref="PoolChangeException">The directories overlap, none is usable, or one is unusable at the first start.</exception>
+    /// <exception cref="IOException">Another process uses a disk, or the disks belong to another store.</exception>
+    public static async ValueTask<LocalDiskSet> OpenAsync(LocalDiskSettings settings, CancellationToken cancellationToken)
+    {
+        var remembered = DiskDiscovery.ReadList(settings);
+        var set = new LocalDiskSet(settings, new DiskMounts(settings, remembered));
+        try
+        {
+            await new DiskDiscovery(settings, remembered, set._mounts).RunAsync(cancellationToken);
+            set._mounts.Save();
+        }
+        catch (StorageFullException) when (!remembered.IsEmpty && set.Disks.Any(disk => disk.Status.IsOnline))
+        {
+            // The server must start on a full metadata disk so that clients can free space. The next start updates the list.
+        }
+        catch
+        {
+            await set.DisposeAsync();
+            throw;
+        }
+
+        set._probes = set.RepeatProbesAsync(set._stop.Token);
+        return set;
+    }
+
+    /// <summary>Durably records a server start on every online disk, and on each other disk when it returns.</summary>
+    /// <param name="boot">Must exceed <see cref="HighestBoot"/>.</param>
+    /// <exception cref="StorageUnavailableException">No disk is writable.</exception>
+    public async ValueTask ClaimAsync(uint boot, CancellationToken cancellationToken)
+    {
+        _mounts.Boot = boot;
+        await Task.WhenAll(_mounts.Directories.Select(directory =>
+        {
+            var (isOnline, claimed) = (directory.IsOnline, directory.TryRunAsync(_mounts.Claim, cancellationToken));
+            return isOnline ? claimed : Task.CompletedTask;
+        }));
+        if (!_mounts.Directories.Any(directory => directory is { IsOnline: true, Session.Root.Boot: not null }))
+        {
+            throw new StorageUnavailableException($"No disk is writable. {Unusable.FirstOrDefault()?.Problem}");
+        }
+    }
+
+    /// <summary>Adds an empty, existing directory as a new disk. Also accepts a directory that already belongs to this store.</summary>
+    /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
+    public ValueTask<IDisk> AddAsync(string path, CancellationToken cancellationToken) => UseAsync(path, isReplacement: false, cancellationToken);
+
+    /// <summary>Initializes the empty directory of an offline disk as a new disk that replaces the old one.</summary>
+    /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
+    public ValueTask<IDisk> ReplaceAsync(string path, CancellationToken cancellationToken) => UseAsync(path, isReplacement: true, cancellationToken);
+
+    /// <summary>Probes every directory whose previous probe has ended. The task completes when these probes have ended.</summary>
+    public Task ProbeAsync()
+    {
+        var started = new List<Task>();
+        foreach (var directory in _mounts.Directories)
+        {
+            if (directory.Session?.Health is { } health && health.CountProbe() >= _settings.StallProbes)
+            {
+                health.Fail(string.Create(CultureInfo.InvariantCulture, $"The disk has not responded for {(_settings.StallProbes * _settings.ProbeInterval).TotalSeconds} seconds."));
+            }
+
+            if (directory.Probe.IsCompleted)
+            {
+                started.Add(directory.Probe = directory.RunAsync(_mounts.Probe));
+            }
+        }
+
+        return Task.WhenAll(started);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, true))
+        {
+            return;
+        }
+
+        await _stop.CancelAsync();
+        await _probes.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _mounts.CloseAsync();
+        _stop.Dispose();
+        _changes.Dispose();
+    }
+
+    /// <summary>Runs a change on a directory's thread, and reports every failure as a <see cref="PoolChangeException"/>.</summary>
+    internal static async Task ChangeAsync(DiskDirectory directory, Action<DiskDirectory> change, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (!await directory.TryRunAsync(change, cancellationToken))
+            {
+                throw Rejection(directory, DiskDirectory.NotResponding);
+            }
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw Rejection(directory, $"The directory is read-only, or the server's user may not write to it. {e.Message}");
+        }
+        catch (IOException e)
+        {
+            throw Rejection(directory, e.Message);
+        }
+    }
+
+    private static PoolChangeException Rejection(DiskDirectory directory, string problem) => new($"Cannot use {directory.Path} as a new disk. {problem}");
+
+    private async ValueTask<IDisk> UseAsync(string path, bool isReplacement, CancellationToken cancellationToken)
+    {
+        if (_settings.Access != DiskAccess.Serve)
+        {
+            throw new PoolChangeException("The disks cannot be changed, because the store is open in read-only mode.");
+        }
+
+        if (!Path.IsPathFullyQualified(path) || path.Any(char.IsControl))
+        {
+            throw new PoolChangeException("The directory must be an absolute path on the server, without control characters.");
+        }
+
+        path = DiskDiscovery.Normalize(path);
+        await _changes.WaitAsync(cancellationToken);
+        var known = _mounts.Directories.FirstOrDefault(directory => directory.Path == path);
+        var target = known ?? new DiskDirectory(path, isConfigured: false, _settings);
+        try
+        {
+            if (known is null && isReplacement)
+            {
+                throw new PoolChangeException($"{path} is not the directory of one of this node's disks. To use a new directory, run 'bleepstore disk add'.");
+            }
+
+            // Once the directory may have been changed, finish even if the client has disconnected.
+            await ChangeAsync(target, directory => Use(directory, isReplacement, isNew: known is null), CancellationToken.None);
+            return target.Disk!;
+        }
+        finally
+        {
+            if (!_mounts.Directories.Contains(target))
+            {
+                target.Dispose();
+            }
+
+            _changes.Release();
+        }
+    }
+
+    private void Use(DiskDirectory directory, bool isReplacement, bool isNew)
+    {
+        directory.Session?.Probe();
+        var (content, old) = (directory.Examine(), _mounts.FindOffline(directory));
+        var problem = directory.IsOnline ? $"The directory holds disk {directory.Disk!.Id}, which is online."
+            : _mounts.Directories.Where(other => other != directory)
+                .Select(other => DirectoryContent.FindOverlap((directory.Path, content.RealPath), (other.Path, other.Content.RealPath))).OfType<string>().FirstOrDefault()
+            ?? content.Problem
+            ?? (old is null ? null
+                : content.Identity is not null ? $"The directory still holds disk {content.Identity.Id}, which is offline. Mount an empty drive there first."
+                : isReplacement ? null
+                : $"The directory belongs to disk {old.Id}, which is offline. Mount that disk, or run 'bleepstore disk replace' if this is a new drive.");
+        if (problem is not null)
+        {
+            throw Rejection(directory, problem);
+        }
+
+        _ = directory.Session?.CloseAsync();
+        (directory.Session, directory.Disk) = (null, null);
+        DiskDiscovery.Initialize(directory, old?.Id ?? default);
+        _mounts.TryOpen(directory);
+        if (directory.Session is null)
+        {
+            throw Rejection(directory, directory.Problem);
+        }
+
+        if (isNew)
+        {
+            _mounts.Add(directory);
+        }
+
+        if (old is not null)
+        {
+            _mounts.Remove(old);
+        }
+
+        _mounts.Save();
+    }
+
+    private async Task RepeatProbesAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await Task.Delay(_settings.ProbeInterval, _settings.Time, cancellationToken);
+            _ = ProbeAsync();
+        }
+    }
+}

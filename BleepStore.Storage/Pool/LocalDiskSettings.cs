@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local.Packs;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>What a process may do to its disks.</summary>
+internal enum DiskAccess
+{
+    /// <summary>Everything, including creating disks.</summary>
+    Serve,
+
+    /// <summary>Read and delete shards.</summary>
+    Repair,
+
+    /// <summary>Change nothing except the lock files.</summary>
+    ReadOnly,
+}
+
+/// <summary>The settings of a <see cref="LocalDiskSet"/>.</summary>
+/// <param name="Directories">The configured directories.</param>
+/// <param name="StoreId">The store that the disks must belong to.</param>
+internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, string StoreId)
+{
+    /// <summary>The location of <see cref="KnownDisks"/>, or null to remember nothing.</summary>
+    public string? ListPath { get; init; }
+
+    public DiskAccess Access { get; init; }
+
+    /// <summary>The ID of the cluster node, or empty outside a cluster.</summary>
+    public string Node { get; init; } = "";
+
+    public string? Zone { get; init; }
+
+    /// <summary>True if no shard can be on this node yet, so that empty directories become disks. Every configured directory must then be usable.</summary>
+    public bool IsFirstStart { get; init; }
+
+    /// <summary>True if a node that has lost all its disks may start with new ones.</summary>
+    public bool MayStartEmpty { get; init; }
+
+    /// <summary>The disks that no blob needs. They are forgotten unless they are configured.</summary>
+    public ImmutableHashSet<DiskId> Drained { get; init; } = [];
+
+    /// <summary>The disks of other cluster nodes, with the IDs of those nodes.</summary>
+    public ImmutableDictionary<DiskId, string> OfOtherNodes { get; init; } = ImmutableDictionary<DiskId, string>.Empty;
+
+    /// <summary>The bytes that must stay free on each disk, or null for the default.</summary>
+    public long? MinFree { get; init; }
+
+    public PackOptions Packs { get; init; } = new();
+
+    public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The number of probes after which a file call that has not returned takes its disk offline.</summary>
+    public int StallProbes { get; init; } = 30;
+
+    /// <summary>The time for which startup, shutdown and operators' commands wait for a directory.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>Returns the file system for a path. A failed sync must throw instead of ending the process.</summary>
+    public Func<string, IFileSystem> FileSystemOf { get; init; } = static _ => new PhysicalFileSystem(NotFatal.Instance);
+
+    public ICrashPoints CrashPoints { get; init; } = NoCrashPoints.Instance;
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    private sealed class NotFatal : IFatalErrors
+    {
+        public static NotFatal Instance { get; } = new();
+
+        public void End(Exception exception)
+        {
+            // The caller throws the exception next, which fails only the affected disk.
+        }
+    }
+}

@@ -1,0 +1,157 @@
+using BleepStore.Storage.FileSystem;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Reports the duration and the errors of every call to a <see cref="DiskHealth"/>, and rejects all calls once the disk has failed.</summary>
+/// <param name="root">The disk's directory.</param>
+internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, string root, DiskId id) : IFileSystem
+{
+    /// <summary>Fails the disk unless its directory still holds it.</summary>
+    /// <exception cref="StorageUnavailableException">The disk was unmounted, or its identity cannot be read.</exception>
+    public void RequireMounted()
+    {
+        try
+        {
+            if (DiskIdentity.Read(this, root)?.Id == id)
+            {
+                return;
+            }
+
+            health.Fail($"The directory no longer holds this disk's {DiskIdentity.FileName}. Check that the disk is mounted.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException && !DiskHealth.IsProcessError(e))
+        {
+            health.Fail(e.Message, hasIoErrors: true);
+        }
+
+        throw new StorageUnavailableException(health.Problem!);
+    }
+
+    public IStorageFile CreateFile(string path, long preallocateBytes) => new WatchedFile(Change(health, () => inner.CreateFile(path, preallocateBytes)), health);
+
+    public IStorageFile? OpenFile(string path, bool writable)
+    {
+        using var call = health.Enter();
+        return inner.OpenFile(path, writable) is { } file ? new WatchedFile(file, health) : null;
+    }
+
+    public IStorageDirectory OpenDirectory(string path)
+    {
+        using var call = health.Enter();
+        return new WatchedDirectory(inner.OpenDirectory(path), health);
+    }
+
+    // Files are created in existing subdirectories, so this is the only call that could write to an empty mount point.
+    public bool CreateDirectory(string path)
+    {
+        RequireMounted();
+        return Change(health, () => inner.CreateDirectory(path));
+    }
+
+    public void Rename(string from, string to) => Change(health, () => inner.Rename(from, to));
+
+    public void Replace(string from, string to) => Change(health, () => inner.Replace(from, to));
+
+    public bool Delete(string path) => Change(health, () => inner.Delete(path));
+
+    public IEnumerable<FileEntry> List(string directory)
+    {
+        using var entries = Watch(() => inner.List(directory).GetEnumerator());
+        Func<bool> next = entries.MoveNext;
+        while (Watch(next))
+        {
+            yield return entries.Current;
+        }
+    }
+
+    public long FreeBytes(string path) => Watch(() => inner.FreeBytes(path));
+
+    public IDisposable Lock(string path) => Watch(() => inner.Lock(path));
+
+    /// <summary>Runs a call that does not change the disk.</summary>
+    public T Watch<T>(Func<T> read)
+    {
+        using var call = health.Enter();
+        return read();
+    }
+
+    private static void Change(DiskHealth health, Action change) => Change(health, () =>
+    {
+        change();
+        return true;
+    });
+
+    private static T Change<T>(DiskHealth health, Func<T> change)
+    {
+        using var call = health.Enter();
+        try
+        {
+            return change();
+        }
+        catch (Exception e)
+        {
+            health.RecordWriteError(e);
+            throw;
+        }
+    }
+
+    private sealed class WatchedFile(IStorageFile file, DiskHealth health) : IStorageFile
+    {
+        public long Length
+        {
+            get
+            {
+                using var call = health.Enter();
+                return file.Length;
+            }
+        }
+
+        public int Read(Span<byte> buffer, long offset)
+        {
+            using var call = health.Enter();
+            return file.Read(buffer, offset);
+        }
+
+        public void Write(ReadOnlySpan<byte> bytes, long offset)
+        {
+            using var call = health.Enter();
+            try
+            {
+                file.Write(bytes, offset);
+            }
+            catch (Exception e)
+            {
+                health.RecordWriteError(e);
+                throw;
+            }
+        }
+
+        public void SetLength(long length) => Change(health, () => file.SetLength(length));
+
+        public void StartWriteback(long offset, long length) => Change(health, () => file.StartWriteback(offset, length));
+
+        public bool PunchHole(long offset, long length) => Change(health, () => file.PunchHole(offset, length));
+
+        public void Sync()
+        {
+            Change(health, file.Sync);
+            health.RecordSync();
+        }
+
+        public void Forget() => Change(health, file.Forget);
+
+        public void Dispose()
+        {
+            // A file must be closed even after the disk has failed.
+            using var call = health.TryEnter();
+            file.Dispose();
+        }
+    }
+
+    private sealed class WatchedDirectory(IStorageDirectory directory, DiskHealth health) : IStorageDirectory
+    {
+        public void Sync() => Change(health, directory.Sync);
+
+        public void Dispose() => directory.Dispose();
+    }
+}
