@@ -1,0 +1,232 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The result of fetching one frame of a shard.</summary>
+internal enum FrameState
+{
+    /// <summary>The frame has not been requested, or is worth requesting again.</summary>
+    Untried,
+    Pending,
+    Intact,
+    Corrupt,
+
+    /// <summary>The slot is missing, or its disk confirmed that it lacks the shard.</summary>
+    Absent,
+
+    /// <summary>The disk is unknown or failed to answer.</summary>
+    Unavailable,
+}
+
+/// <summary>
+/// Fetches the frames of one shard, one at a time and in ascending order. It reads into its own buffer, so that the reader can move on while a fetch
+/// is pending.
+/// </summary>
+/// <param name="disk">The disk, or null if the slot is missing or the disk is unknown.</param>
+/// <param name="fetched">Signaled when a fetch ends.</param>
+internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk, Wakeup fetched, TimeProvider time) : IAsyncDisposable
+{
+    private volatile FrameState _state = slot.IsMissing ? FrameState.Absent : disk is null ? FrameState.Unavailable : FrameState.Untried;
+    private bool _isExhausted = disk is null;
+    private long _stripe = -1;
+    private Task _fetch = Task.CompletedTask;
+    private CancellationTokenSource? _abort;
+    private Stream? _stream;
+    private long _position;
+    private long _end;
+    private byte[]? _frame;
+    private int _corruptFrames;
+
+    public int Index => index;
+
+    public IDisk? Disk => disk;
+
+    public bool IsLocal => disk is ILocalDisk;
+
+    public bool IsSuspect => slot.IsSuspect;
+
+    public bool IsOffline { get; } = disk is { Status.IsOnline: false };
+
+    /// <summary>True if the shard was slow or failed repeatedly, so that it is used only if the other shards do not suffice.</summary>
+    public bool IsAvoided { get; set; } = disk is not null && SlowDisks.Contains(disk, time);
+
+    /// <summary>True if another disk of the same node was slow.</summary>
+    public bool IsOnSlowNode { get; set; }
+
+    /// <summary>True if a frame was corrupt or the disk lacks the shard.</summary>
+    public bool IsDamaged { get; private set; }
+
+    /// <summary>The timestamp at which the latest fetch started.</summary>
+    public long StartedAt { get; private set; }
+
+    /// <summary>The latest error, if any.</summary>
+    public Exception? Failure { get; private set; }
+
+    /// <summary>The buffer that holds the frame while its state is <see cref="FrameState.Intact"/>.</summary>
+    public byte[] Frame => _frame!;
+
+    /// <summary>Returns the state of a stripe's frame. It is also pending while the fetch of an earlier frame is.</summary>
+    public FrameState StateOf(long stripe)
+    {
+        var state = _state;
+        return state == FrameState.Pending || _isExhausted || _stripe == stripe ? state : FrameState.Untried;
+    }
+
+    /// <summary>Returns true if the open stream continues with a stripe's frame. No fetch may be pending.</summary>
+    public bool IsAt(long stripe) => _stream is not null && _position == stripe * Frames.Size && _position < _end;
+
+    /// <summary>Starts to fetch an untried frame. If the shard must be opened, it is opened up to <paramref name="lastStripe"/>.</summary>
+    public void Fetch(long stripe, long lastStripe)
+    {
+        (_stripe, StartedAt) = (stripe, time.GetTimestamp());
+        _state = FrameState.Pending;
+        _abort ??= new CancellationTokenSource();
+        _fetch = FetchAsync(stripe, lastStripe, _abort.Token);
+    }
+
+    /// <summary>
+    /// Reads whole frames from the open stream straight into the caller's buffer. Returns false if the read fails or times out, and the frames must be
+    /// fetched instead. A late read is canceled and awaited, because it must not outlive the buffer.
+    /// </summary>
+    public async ValueTask<bool> TryReadDirectlyAsync(Memory<byte> buffer, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var read = _stream!.ReadExactlyAsync(buffer, _abort!.Token);
+            await (read.IsCompleted ? read : new ValueTask(AwaitOrCancelAsync(read.AsTask(), timeout, cancellationToken)));
+            _position += buffer.Length;
+        }
+        catch (Exception)
+        {
+            await CloseAsync();
+        }
+
+        var isRead = _stream is not null;
+        if (_abort!.IsCancellationRequested)
+        {
+            await CloseAsync();
+            _abort.Dispose();
+            _abort = null;
+        }
+
+        return isRead;
+    }
+
+    /// <summary>Returns at once if a fetch is pending. That fetch is canceled, and keeps its buffer until it ends.</summary>
+    public ValueTask DisposeAsync()
+    {
+        if (_state != FrameState.Pending)
+        {
+            return ReleaseAsync();
+        }
+
+        _ = AbandonAsync();
+        return ValueTask.CompletedTask;
+    }
+
+    private async Task AwaitOrCancelAsync(Task read, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        await read.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!read.IsCompleted)
+        {
+            if (!cancellationToken.IsCancellationRequested)
+            {
+                IsAvoided = true;
+                SlowDisks.Add(disk!, time);
+            }
+
+            await _abort!.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await read;
+    }
+
+    private async Task FetchAsync(long stripe, long lastStripe, CancellationToken cancellationToken)
+    {
+        var wasOpen = IsAt(stripe);
+        FrameState state;
+        try
+        {
+            if (!wasOpen)
+            {
+                await CloseAsync();
+                (_position, _end) = (stripe * Frames.Size, Math.Min(shard.Length, (lastStripe + 1) * Frames.Size));
+                _stream = await disk!.OpenAsync(shard, _position, _end - _position, cancellationToken);
+            }
+
+            if (_stream is null)
+            {
+                (state, IsDamaged, _isExhausted) = (FrameState.Absent, true, true);
+            }
+            else
+            {
+                // No later frame is longer than the first one fetched.
+                var length = (int)Math.Min(Frames.Size, _end - _position);
+                _frame ??= Frames.Rent(length);
+                await _stream.ReadExactlyAsync(_frame.AsMemory(0, length), cancellationToken);
+                _position += length;
+                state = FrameState.Intact;
+            }
+        }
+        catch (Exception exception)
+        {
+            state = Classify(exception, wasOpen);
+            await CloseAsync();
+        }
+
+        _state = state;
+        fetched.Signal();
+    }
+
+    private FrameState Classify(Exception exception, bool wasOpen)
+    {
+        Failure = exception;
+        if (exception is BlobCorruptException)
+        {
+            // A shard with a corrupt header would otherwise be reopened for every stripe.
+            IsDamaged = true;
+            IsAvoided = ++_corruptFrames > 1 || IsAvoided;
+            return FrameState.Corrupt;
+        }
+
+        // A connection may have been closed only because the client read slowly, so a new one is worth trying.
+        if (wasOpen)
+        {
+            return FrameState.Untried;
+        }
+
+        (IsAvoided, _isExhausted) = (true, IsOffline);
+        return FrameState.Unavailable;
+    }
+
+    private async Task AbandonAsync()
+    {
+        await _abort!.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _fetch;
+        await ReleaseAsync();
+    }
+
+    private ValueTask ReleaseAsync()
+    {
+        Frames.Return(ref _frame);
+        _abort?.Dispose();
+        return CloseAsync();
+    }
+
+    private async ValueTask CloseAsync()
+    {
+        if (_stream is not { } stream)
+        {
+            return;
+        }
+
+        _stream = null;
+        try
+        {
+            await stream.DisposeAsync();
+        }
+        catch (Exception exception)
+        {
+            // The frames that were read are verified, so this error must not fail the read.
+            Failure ??= exception;
+        }
+    }
+}

@@ -1,0 +1,184 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Reads a range of a blob from its shards, stripe by stripe. It reads only the data frames that the range needs, unless it must decode.</summary>
+internal sealed class ShardReader : ReadOnlyStream
+{
+    private readonly ErasureCode _code;
+    private readonly long _blobLength;
+    private readonly long _end;
+    private readonly StripeFetcher _fetcher;
+    private readonly StripeDecoder _decoder;
+    private long _position;
+    private long _loadedStripe = -1;
+
+    // The replica that supplied the loaded stripe. Null for codes with several data shards.
+    private ShardCursor? _replica;
+    private bool _isDisposed;
+
+    private ShardReader(
+        BlobId blob, long blobLength, Placement placement, Func<DiskId, IDisk?> findDisk, long offset, long length, Action<int> onDamage, TimeProvider time)
+    {
+        (_code, _blobLength) = (placement.Code, blobLength);
+
+        // An empty range fetches one frame too, to find out whether the blob exists.
+        _position = length == 0 ? 0 : offset;
+        _end = _position + length;
+        _fetcher = new StripeFetcher(blob, blobLength, placement, findDisk, RangeOf(Math.Max(0, _end - 1) / StripeSize), onDamage, time);
+        _decoder = new StripeDecoder(_fetcher, _code.Data);
+    }
+
+    public override bool CanRead => !_isDisposed;
+
+    private int StripeSize => _code.Data * Frames.Size;
+
+    /// <summary>
+    /// Opens a range and loads its first stripe. Returns null if every slot is missing or its disk confirms that it lacks the shard. The stream throws the
+    /// same exceptions for later stripes.
+    /// </summary>
+    /// <param name="placement">The shards. If they are replicas, there may be any number of slots.</param>
+    /// <param name="findDisk">Returns a disk, or null if it is unknown.</param>
+    /// <param name="onDamage">Called once with the index of each slot that turns out corrupt or absent and was not already suspect.</param>
+    /// <exception cref="StorageUnavailableException">Too few shards are readable, and a disk is offline or unknown.</exception>
+    /// <exception cref="BlobCorruptException">Too few shards are intact, although all disks answered.</exception>
+    public static async ValueTask<Stream?> OpenAsync(
+        BlobId blob, long blobLength, Placement placement, Func<DiskId, IDisk?> findDisk, long offset, long length,
+        Action<int> onDamage, TimeProvider time, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        ArgumentOutOfRangeException.ThrowIfNegative(length);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(length, blobLength - offset);
+        var reader = new ShardReader(blob, blobLength, placement, findDisk, offset, length, onDamage, time);
+        var isLoaded = false;
+        try
+        {
+            var stripe = reader._position / reader.StripeSize;
+            isLoaded = await reader.TryLoadAsync(stripe, cancellationToken);
+            return isLoaded ? reader : reader._fetcher.IsAbsent ? null : throw reader._fetcher.ToException(stripe);
+        }
+        finally
+        {
+            if (!isLoaded)
+            {
+                await reader.DisposeAsync();
+            }
+        }
+    }
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        cancellationToken.ThrowIfCancellationRequested();
+        buffer = buffer[..(int)Math.Min(buffer.Length, _end - _position)];
+        var total = 0;
+        while (total < buffer.Length)
+        {
+            var stripe = _position / StripeSize;
+            var rest = buffer[total..];
+            int count;
+            if (stripe == _loadedStripe)
+            {
+                count = CopyFrame(rest.Span);
+            }
+            else if (total > 0 && rest.Length < Frames.Size)
+            {
+                // Stop at the stripe boundary, so that the next call can take whole frames.
+                break;
+            }
+            else if (DirectLength(stripe, rest.Length) is > 0 and var direct && await _replica!.TryReadDirectlyAsync(rest[..direct], StripeFetcher.HedgeDelay, cancellationToken))
+            {
+                count = direct;
+            }
+            else if (await TryLoadAsync(stripe, cancellationToken))
+            {
+                continue;
+            }
+            else
+            {
+                // The data before an unreadable stripe is returned first. The next call throws.
+                return total > 0 ? total : throw _fetcher.ToException(stripe);
+            }
+
+            total += count;
+            _position += count;
+        }
+
+        return total;
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await ReleaseAsync();
+        await base.DisposeAsync();
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing && !_isDisposed)
+        {
+            _ = ReleaseAsync();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private async Task ReleaseAsync()
+    {
+        if (!_isDisposed)
+        {
+            _isDisposed = true;
+            _decoder.Dispose();
+            await _fetcher.DisposeAsync();
+        }
+    }
+
+    private int FrameLengthOf(long stripe) => Frames.LengthFor(_blobLength - (stripe * StripeSize), _code);
+
+    private StripeRange RangeOf(long stripe)
+    {
+        var start = stripe * StripeSize;
+        var frameLength = Math.Max(1, FrameLengthOf(stripe));
+        return new StripeRange(stripe, ShardAt(_position), ShardAt(_end - 1));
+
+        int ShardAt(long position) => (int)Math.Clamp(position - start, 0, StripeSize - 1) / frameLength;
+    }
+
+    /// <summary>Returns the number of bytes that a local replica can read into the caller's buffer without a copy.</summary>
+    private int DirectLength(long stripe, int space)
+        => _replica is not { IsLocal: true, IsAvoided: false } || !_replica.IsAt(stripe) ? 0
+            : _position + space == _blobLength ? space
+            : space - (space % Frames.Size);
+
+    private async ValueTask<bool> TryLoadAsync(long stripe, CancellationToken cancellationToken)
+    {
+        (_loadedStripe, _replica) = (-1, null);
+        var needed = RangeOf(stripe);
+        if (!await _fetcher.FetchAsync(needed, cancellationToken))
+        {
+            return false;
+        }
+
+        if (_code.Data > 1)
+        {
+            _decoder.Decode(needed, FrameLengthOf(stripe));
+        }
+        else
+        {
+            for (var shard = 0; _replica is null; shard++)
+            {
+                _replica = _fetcher.FindIntact(shard);
+            }
+        }
+
+        _loadedStripe = stripe;
+        return true;
+    }
+
+    private int CopyFrame(Span<byte> destination)
+    {
+        var frameLength = FrameLengthOf(_loadedStripe);
+        var (shard, within) = Math.DivRem((int)(_position % StripeSize), frameLength);
+        var count = Math.Min(destination.Length, frameLength - within);
+        (_replica?.Frame ?? _decoder.FrameOf(shard)).AsSpan(within, count).CopyTo(destination);
+        return count;
+    }
+}

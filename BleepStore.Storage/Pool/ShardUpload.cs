@@ -1,0 +1,148 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Writes one shard to one disk. It is also the stream from which the disk reads that shard.</summary>
+/// <param name="progress">Signaled when the upload reaches <see cref="Goal"/> or ends.</param>
+internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup progress, TimeProvider time) : ReadOnlyStream
+{
+    /// <summary>The position of an upload whose shard is durable.</summary>
+    public const long Stored = long.MaxValue;
+
+    // Held while copying from the ring, so that no copy is in progress once Drop has returned.
+    private readonly Lock _lock = new();
+    private readonly Wakeup _readable = new(resumeInline: false);
+    private readonly long[] _stripeReadAt = new long[ring.Depth];
+#pragma warning disable CA2213 // It has no timer, and the disk may use its token after disposing this stream.
+    private readonly CancellationTokenSource _abort = new();
+#pragma warning restore CA2213
+    private long _storedAt;
+    private long _reached;
+    private long _goal = Stored;
+    private string? _locator;
+    private volatile Exception? _failure;
+
+    public IDisk Disk => disk;
+
+    public int Index => index;
+
+    /// <summary>Completes, without an error, when the disk's write has ended.</summary>
+    public Task Completion { get; private set; } = Task.CompletedTask;
+
+    /// <summary>The reason why the upload failed or was dropped, or null.</summary>
+    public Exception? Failure => _failure;
+
+    /// <summary>The number of bytes that the disk has read, or <see cref="Stored"/>.</summary>
+    public long Reached => Interlocked.Read(ref _reached);
+
+    /// <summary>The position that the producer waits for.</summary>
+    public long Goal
+    {
+        get => Interlocked.Read(ref _goal);
+        set => Interlocked.Exchange(ref _goal, value);
+    }
+
+    public Slot Slot => Reached == Stored ? new Slot(disk.Id, _locator!) : Slot.Missing;
+
+    /// <summary>Returns the timestamp at which the upload reached a position, which is the end of a stripe in the ring or <see cref="Stored"/>.</summary>
+    public long TimeOf(long position) => position == Stored ? _storedAt : _stripeReadAt[ring.PlaceOf(position - 1)];
+
+    public void Start(BlobId shard, long? length, bool isRepair, bool mayBlock)
+        => Completion = mayBlock ? WriteAsync(shard, length, isRepair) : Task.Run(() => WriteAsync(shard, length, isRepair), CancellationToken.None);
+
+    /// <summary>Resumes the disk's read after the ring has published more.</summary>
+    public void Resume() => _readable.Signal();
+
+    /// <summary>Fails the upload unless it has ended. In either case, the upload never touches the ring again.</summary>
+    public void Drop(Exception reason)
+    {
+        lock (_lock)
+        {
+            if (_failure is not null || _reached == Stored)
+            {
+                return;
+            }
+
+            _failure = reason;
+        }
+
+        _readable.Signal();
+        _ = _abort.CancelAsync();
+    }
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        int count;
+        while (!TryRead(buffer.Span, out count))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            await using (_readable.SignalOn(cancellationToken))
+            {
+                await _readable.WaitAsync();
+            }
+        }
+
+        return count;
+    }
+
+    private bool TryRead(Span<byte> buffer, out int total)
+    {
+        total = 0;
+        var isComplete = ring.IsComplete;
+        long position;
+        lock (_lock)
+        {
+            if (_failure is not null)
+            {
+                throw new IOException($"The write to disk {disk.Id} was aborted.", _failure);
+            }
+
+            position = _reached;
+            if (position == Stored)
+            {
+                return true;
+            }
+
+            while (ring.Copy(index, position, buffer[total..]) is > 0 and var count)
+            {
+                _stripeReadAt[ring.PlaceOf(position)] = time.GetTimestamp();
+                total += count;
+                position += count;
+            }
+
+            Interlocked.Exchange(ref _reached, position);
+        }
+
+        var goal = Goal;
+        if (position >= goal && position - total < goal)
+        {
+            progress.Signal();
+        }
+
+        return total > 0 || isComplete || buffer.IsEmpty;
+    }
+
+    private async Task WriteAsync(BlobId shard, long? length, bool isRepair)
+    {
+        try
+        {
+            var locator = await disk.WriteAsync(shard, this, length, isRepair, _abort.Token);
+            lock (_lock)
+            {
+                if (!ring.IsComplete || _reached != ring.Published)
+                {
+                    _failure ??= new IOException($"Disk {disk.Id} confirmed a shard before reading all of it.");
+                }
+                else if (_failure is null)
+                {
+                    (_locator, _storedAt) = (locator, time.GetTimestamp());
+                    Interlocked.Exchange(ref _reached, Stored);
+                }
+            }
+        }
+        catch (Exception exception)
+        {
+            Drop(exception);
+        }
+
+        progress.Signal();
+    }
+}

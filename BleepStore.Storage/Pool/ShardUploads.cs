@@ -1,0 +1,158 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Feeds the stripes of one blob to its targets, and drops targets that lag behind the others. Only the producer calls it.</summary>
+/// <remarks>Lag is measured between targets on the same stripe, so time spent waiting for the client never counts.</remarks>
+internal sealed class ShardUploads : IAsyncDisposable
+{
+    // The slowest rate at which a healthy disk is assumed to sync a shard.
+    private const double SyncBytesPerSecond = 64 << 20;
+
+    private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly Wakeup _progress = new(resumeInline: false);
+    private readonly List<ShardUpload> _uploads;
+    private readonly StripeRing _ring;
+    private readonly int _width;
+    private readonly Action<ShardUpload> _start;
+    private readonly Func<IReadOnlyList<bool>, bool> _isEnough;
+    private readonly TimeProvider _time;
+    private readonly long[] _publishedAt;
+    private long _completedAt;
+    private bool _isStarted;
+    private ITimer? _timer;
+    private volatile bool _isCheckDue;
+
+    /// <param name="start">Starts an upload. It is first called when there is something to read.</param>
+    public ShardUploads(IReadOnlyList<IDisk?> targets, StripeRing ring, Action<ShardUpload> start, Func<IReadOnlyList<bool>, bool> isEnough, TimeProvider time)
+    {
+        (_ring, _width, _start, _isEnough, _time) = (ring, targets.Count, start, isEnough, time);
+        _publishedAt = new long[ring.Depth];
+        _uploads = new List<ShardUpload>(targets.Count);
+        for (var index = 0; index < targets.Count; index++)
+        {
+            if (targets[index] is { } disk)
+            {
+                _uploads.Add(new ShardUpload(disk, index, ring, _progress, time));
+            }
+        }
+    }
+
+    public bool HasTargets => _uploads.Exists(static upload => upload.Failure is null);
+
+    /// <summary>Lets the targets read up to a position.</summary>
+    public void Publish(long position, bool isComplete)
+    {
+        _completedAt = _time.GetTimestamp();
+        for (var at = _ring.Published; at < position; at += Frames.Size)
+        {
+            _publishedAt[_ring.PlaceOf(at)] = _completedAt;
+        }
+
+        _ring.Publish(position, isComplete);
+        _uploads.ForEach(_isStarted ? static upload => upload.Resume() : _start);
+        _isStarted = true;
+    }
+
+    /// <summary>Releases the stripes that all remaining targets have read.</summary>
+    public void ReleaseStripes() => _ring.Release(Slowest());
+
+    /// <summary>Waits until every target has reached the end of a published stripe or <see cref="ShardUpload.Stored"/>, has failed, or was dropped.</summary>
+    public async ValueTask WaitAsync(long goal, CancellationToken cancellationToken)
+    {
+        foreach (var upload in _uploads)
+        {
+            upload.Goal = goal;
+        }
+
+        await using var registration = _progress.SignalOn(cancellationToken);
+        while (Slowest() < goal)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (_isCheckDue)
+            {
+                _isCheckDue = false;
+                DropLaggards(goal);
+                continue;
+            }
+
+            _timer ??= _time.CreateTimer(static state => ((ShardUploads)state!).RequestCheck(), this, CheckInterval, CheckInterval);
+            await _progress.WaitAsync();
+        }
+    }
+
+    public ShardWrite ToResult(long length)
+    {
+        var slots = new Slot[_width];
+        Array.Fill(slots, Slot.Missing);
+        foreach (var upload in _uploads)
+        {
+            slots[upload.Index] = upload.Slot;
+        }
+
+        return new ShardWrite(length, [.. slots], [.. _uploads.Select(static upload => upload.Failure).OfType<Exception>()]);
+    }
+
+    /// <summary>Fails all unfinished uploads, and briefly waits for the disks to remove their temporary files.</summary>
+    public async Task AbortAsync(Exception reason)
+    {
+        _uploads.ForEach(upload => upload.Drop(reason));
+        await Task.WhenAll(_uploads.Select(static upload => upload.Completion))
+            .WaitAsync(MaxLag, _time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private void RequestCheck()
+    {
+        _isCheckDue = true;
+        _progress.Signal();
+    }
+
+    private long Slowest()
+    {
+        var slowest = ShardUpload.Stored;
+        foreach (var upload in _uploads)
+        {
+            slowest = upload.Failure is null ? Math.Min(slowest, upload.Reached) : slowest;
+        }
+
+        return slowest;
+    }
+
+    private void DropLaggards(long goal)
+    {
+        var isAhead = new bool[_width];
+        long? lastArrival = null;
+        foreach (var upload in _uploads)
+        {
+            if (upload.Failure is null && upload.Reached >= goal)
+            {
+                isAhead[upload.Index] = true;
+                lastArrival = Math.Max(lastArrival ?? long.MinValue, upload.TimeOf(goal));
+            }
+        }
+
+        if (lastArrival is not { } arrival)
+        {
+            return;
+        }
+
+        // If the other targets were slow too, the cause is probably load, and the limit grows with it.
+        var isSync = goal == ShardUpload.Stored;
+        var othersTook = _time.GetElapsedTime(isSync ? _completedAt : _publishedAt[_ring.PlaceOf(goal - 1)], arrival);
+        var limit = MaxLag + (2 * othersTook) + TimeSpan.FromSeconds(isSync ? _ring.Published / SyncBytesPerSecond : 0);
+        if (_time.GetElapsedTime(arrival) < limit || !_isEnough(isAhead))
+        {
+            return;
+        }
+
+        foreach (var upload in _uploads)
+        {
+            if (!isAhead[upload.Index] && upload.Reached < goal)
+            {
+                upload.Drop(new StorageUnavailableException($"Disk {upload.Disk.Id} fell behind the other disks during a write."));
+            }
+        }
+    }
+}

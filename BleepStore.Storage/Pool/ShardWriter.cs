@@ -1,0 +1,139 @@
+using System.Buffers;
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The result of writing a blob's shards.</summary>
+/// <param name="Length">The blob's length. If no target is left, only the number of bytes read until then.</param>
+/// <param name="Slots">One slot per target. It is missing if the target was null, failed or was dropped.</param>
+/// <param name="Failures">The errors of the targets that failed or were dropped.</param>
+internal sealed record ShardWrite(long Length, ImmutableArray<Slot> Slots, ImmutableArray<Exception> Failures);
+
+/// <summary>Encodes a blob while it is received, and streams its shards to disks.</summary>
+internal static class ShardWriter
+{
+    /// <summary>The limit on the stripe buffers of one write, for any code. It excludes the buffers of the disks themselves.</summary>
+    public const int MaxBufferBytes = 3 << 20;
+
+    /// <summary>
+    /// Streams shard i to <c>targets[i]</c>, skipping null targets. No shard is stored unless the source ends without an error, and the source's
+    /// exception propagates. Disk failures are returned, not thrown. Reading stops early if no target is left.
+    /// </summary>
+    /// <remarks>A target that is dropped or canceled during its final sync may still store its shard, which no slot then refers to.</remarks>
+    /// <param name="length">The blob's length, or null if unknown.</param>
+    /// <param name="isEnough">Says whether the marked targets suffice. A slow target is dropped only if the others do.</param>
+    public static async ValueTask<ShardWrite> WriteAsync(
+        BlobId blob, ErasureCode code, IReadOnlyList<IDisk?> targets, Stream content, long? length,
+        bool isRepair, Func<IReadOnlyList<bool>, bool> isEnough, TimeProvider time, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var ring = new StripeRing(code, length);
+        await using var uploads = new ShardUploads(targets, ring, Start, isEnough, time);
+        try
+        {
+            var total = await EncodeAsync(code, content, length, ring, uploads, cancellationToken);
+            await uploads.WaitAsync(ShardUpload.Stored, cancellationToken);
+            return uploads.ToResult(total);
+        }
+        catch (Exception exception)
+        {
+            await uploads.AbortAsync(exception);
+            throw;
+        }
+
+        // A local disk does file I/O on the calling thread, which must not hold up the other targets.
+        void Start(ShardUpload upload) => upload.Start(
+            Shard.IdOf(blob, code, upload.Index), length is { } known ? code.ShardLength(known) : null, isRepair,
+            mayBlock: upload.Disk is not ILocalDisk || targets.Count == 1);
+    }
+
+    private static async ValueTask<long> EncodeAsync(
+        ErasureCode code, Stream content, long? length, StripeRing ring, ShardUploads uploads, CancellationToken cancellationToken)
+    {
+        var total = 0L;
+        while (uploads.HasTargets)
+        {
+            var frameLength = length is { } known ? Frames.LengthFor(known - total, code) : Frames.Size;
+            var wanted = (int)Math.Min(code.Data * frameLength, (length ?? long.MaxValue) - total);
+            var stripe = ring.Add(frameLength);
+            var read = 0;
+            for (var column = 0; read < wanted && read == column * frameLength; column++)
+            {
+                var frame = stripe[column].AsMemory(0, Math.Min(frameLength, wanted - read));
+                read += await content.ReadAtLeastAsync(frame, frame.Length, throwOnEndOfStream: false, cancellationToken);
+            }
+
+            total += read;
+            Encode(code, stripe, frameLength, read);
+            if (read < wanted || total == length)
+            {
+                // The source reports a digest mismatch from the read that finds its end, so that read must precede the last stripe.
+                if (length is not null && (read < wanted || await content.ReadAsync(new byte[1], cancellationToken) > 0))
+                {
+                    throw new EndOfStreamException(string.Create(CultureInfo.InvariantCulture, $"The source does not have the declared length of {length} bytes."));
+                }
+
+                cancellationToken.ThrowIfCancellationRequested();
+                uploads.Publish(code.ShardLength(total), isComplete: true);
+                break;
+            }
+
+            // If the length is unknown, the newest stripe may turn out to be the last.
+            var ready = (length is null ? ring.Added - 1 : ring.Added) * Frames.Size;
+            uploads.ReleaseStripes();
+            if (ring.IsFull || ready - ring.Published >= ring.Batch * Frames.Size)
+            {
+                uploads.Publish(ready, isComplete: false);
+            }
+
+            if (ring.IsFull)
+            {
+                await uploads.WaitAsync((ring.Added - ring.Depth + ring.Batch) * Frames.Size, cancellationToken);
+                uploads.ReleaseStripes();
+            }
+        }
+
+        return total;
+    }
+
+    /// <summary>Completes a stripe whose data frames hold <paramref name="count"/> bytes in pieces of <paramref name="filledLength"/>.</summary>
+    private static void Encode(ErasureCode code, ReadOnlySpan<byte[]> stripe, int filledLength, int count)
+    {
+        if (code.Data == 1)
+        {
+            return;
+        }
+
+        var data = stripe[..code.Data];
+        var frameLength = Frames.LengthFor(count, code);
+        if (frameLength != filledLength)
+        {
+            SplitEvenly(data, filledLength, frameLength, count);
+        }
+
+        for (var column = 0; column < data.Length; column++)
+        {
+            data[column].AsSpan(Math.Clamp(count - (column * frameLength), 0, frameLength)..frameLength).Clear();
+        }
+
+        ReedSolomon.Encoder(code).Compute(data, stripe[code.Data..], frameLength);
+    }
+
+    /// <summary>Redistributes the last stripe of a blob whose length was not known in advance.</summary>
+    private static void SplitEvenly(ReadOnlySpan<byte[]> data, int filledLength, int frameLength, int count)
+    {
+        var joined = ArrayPool<byte>.Shared.Rent(count);
+        for (var at = 0; at < count; at += filledLength)
+        {
+            data[at / filledLength].AsSpan(0, Math.Min(filledLength, count - at)).CopyTo(joined.AsSpan(at));
+        }
+
+        for (var at = 0; at < count; at += frameLength)
+        {
+            joined.AsSpan(at, Math.Min(frameLength, count - at)).CopyTo(data[at / frameLength]);
+        }
+
+        ArrayPool<byte>.Shared.Return(joined);
+    }
+}

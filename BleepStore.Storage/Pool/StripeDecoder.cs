@@ -1,0 +1,64 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Provides the needed data frames of a fetched stripe, and decodes those that were not fetched.</summary>
+internal sealed class StripeDecoder(StripeFetcher fetcher, int dataShards) : IDisposable
+{
+    private byte[]?[]? _decoded;
+    private ReedSolomon? _coder;
+    private int[] _intact = [];
+    private int[] _lost = [];
+
+    /// <summary>Returns a needed data frame of the stripe that was decoded last.</summary>
+    public byte[] FrameOf(int shard) => fetcher.FindIntact(shard)?.Frame ?? _decoded![shard]!;
+
+    /// <summary>Restores the needed frames that the fetcher lacks, if any.</summary>
+    public void Decode(StripeRange needed, int frameLength)
+    {
+        Span<int> lost = stackalloc int[dataShards];
+        var lostCount = 0;
+        for (var shard = needed.First; shard <= needed.Last; shard++)
+        {
+            if (fetcher.FindIntact(shard) is null)
+            {
+                lost[lostCount++] = shard;
+            }
+        }
+
+        if (lostCount == 0)
+        {
+            return;
+        }
+
+        Span<int> intact = stackalloc int[dataShards];
+        for (int shard = 0, count = 0; count < dataShards; shard++)
+        {
+            if (fetcher.FindIntact(shard) is not null)
+            {
+                intact[count++] = shard;
+            }
+        }
+
+        // Consecutive stripes usually lack the same shards, so the matrix is inverted once.
+        if (_coder is null || !intact.SequenceEqual(_intact) || !lost[..lostCount].SequenceEqual(_lost))
+        {
+            (_intact, _lost) = (intact.ToArray(), lost[..lostCount].ToArray());
+            _coder = ReedSolomon.Decoder(_intact, _lost);
+        }
+
+        _decoded ??= new byte[dataShards][];
+        foreach (var shard in _lost)
+        {
+            _decoded[shard] ??= Frames.Rent(frameLength);
+        }
+
+        _coder.Compute(Array.ConvertAll(_intact, FrameOf), Array.ConvertAll(_lost, FrameOf), frameLength);
+    }
+
+    public void Dispose()
+    {
+        foreach (ref var frame in _decoded.AsSpan())
+        {
+            Frames.Return(ref frame);
+        }
+    }
+}
