@@ -65,6 +65,15 @@ internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
     /// <summary>Returns the shard in a slot.</summary>
     public Shard ShardAt(int index, BlobId blob, long blobLength) => new(Shard.IdOf(blob, Code, index), Slots[index].Locator, Code.ShardLength(blobLength));
 
+    /// <summary>Returns the shards of all slots that name a disk, including suspect ones.</summary>
+    public IEnumerable<(DiskId Disk, Shard Shard)> ListShards(BlobId blob, long blobLength)
+        => Enumerable.Range(0, Slots.Length).Where(index => !Slots[index].IsMissing).Select(index => (Slots[index].Disk, ShardAt(index, blob, blobLength)));
+
+    /// <summary>Returns the slot that names a shard on a disk, or -1.</summary>
+    public int IndexOf(DiskId disk, Shard shard)
+        => Enumerable.Range(0, Slots.Length).FirstOrDefault(
+            index => Slots[index].Disk == disk && Slots[index].Locator == shard.Locator && Shard.IdOf(shard.Blob, Code, index) == shard.Id, -1);
+
     public override string ToString()
     {
         var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"{Epoch}:{Revision}:{DataShards}:");

@@ -9,7 +9,10 @@ internal sealed record PoolOptions
     /// <summary>The time for which a disk may be offline before its shards are rebuilt on other disks.</summary>
     public TimeSpan FailAfter { get; init; } = TimeSpan.FromMinutes(15);
 
-    /// <summary>The limit on the blob data that repair processes per second.</summary>
+    /// <summary>The time for which a request in a cluster is retried while too few disks are online.</summary>
+    public TimeSpan PeerTimeout { get; init; } = TimeSpan.FromSeconds(8);
+
+    /// <summary>The limit on the blob data that repair processes per second, or 0 for no limit.</summary>
     public long RepairBytesPerSecond { get; init; } = 200L << 20;
 
     /// <summary>The time for which a shard is kept after it has moved, because restored metadata may still refer to it.</summary>

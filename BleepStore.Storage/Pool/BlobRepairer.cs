@@ -1,0 +1,155 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Repairs, moves or converts one blob: writes the shards that it lacks, and then switches its locator. Nothing is deleted here. Old shards are
+/// handed to <see cref="ShardReleaser"/> in the transaction that switches the locator.
+/// </summary>
+internal sealed class BlobRepairer(PoolContext pool)
+{
+    private const int MaxConcurrentBlobs = 16;
+
+    private long _shardsWritten;
+
+    public long ShardsWritten => Interlocked.Read(ref _shardsWritten);
+
+    /// <summary>Background work handles several blobs at once, so that their syncs and commits are batched.</summary>
+    public static ParallelOptions Concurrency(CancellationToken cancellationToken) => new() { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken };
+
+    /// <summary>Returns false if a repair cannot change anything until a disk returns or gains free space. Performs no I/O.</summary>
+    public static bool CanImprove(PoolLayout layout, Placement placement, long length)
+        => placement.Slots.Any(slot => slot.IsSuspect && layout.IsOnline(slot.Disk))
+            || layout.MarginOf(placement) < 0
+            || RepairPlan.Create(layout, placement, length) is { HasWrites: true } or { IsComplete: true };
+
+    /// <summary>Returns true if the blob's locator changed or the blob no longer exists.</summary>
+    public async ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken)
+    {
+        if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
+        {
+            await pool.Catalog.ForgetRepairAsync(id, cancellationToken);
+            return true;
+        }
+
+        var layout = pool.Layout;
+        var before = layout.PlacementOf(blob);
+        var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
+        if (layout.MarginOf(source) < 0)
+        {
+            source = await AdoptAsync(layout, blob, source, cancellationToken);
+        }
+
+        // Before a readable shard is given up, the shards that stay are read in full.
+        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length), false);
+        if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
+            && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
+        {
+            (source, var unreachable) = await VerifyAsync(layout, blob, source, slot => slot.IsConfirmed, cancellationToken);
+            plan = RepairPlan.Create(layout, source, blob.Length);
+            areKeepersIntact = !plan.Keepers.Any(unreachable.Contains);
+        }
+
+        var (after, unused) = await RebuildAsync(layout, blob, source, plan, areKeepersIntact, cancellationToken);
+        return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
+    }
+
+    /// <summary>Reads the selected shards and updates their slots. Also returns the disks whose selected shards could not be checked.</summary>
+    public static async ValueTask<(Placement Placement, HashSet<DiskId> Unreachable)> VerifyAsync(
+        PoolLayout layout, StoredBlob blob, Placement placement, Func<Slot, bool> isSelected, CancellationToken cancellationToken)
+    {
+        var states = await Task.WhenAll(placement.Slots.Select(async (slot, index)
+            => !slot.IsMissing && isSelected(slot) ? await TryVerifyAsync(layout.Find(slot.Disk), placement.ShardAt(index, blob.Id, blob.Length), cancellationToken) : null));
+        var slots = placement.Slots.Select((slot, index) => states[index] is { } state ? slot with { IsSuspect = state != ShardState.Intact } : slot);
+        return (placement with { Slots = [.. slots] }, [.. placement.Slots.Where((slot, index) => !slot.IsMissing && isSelected(slot) && states[index] is null).Select(slot => slot.Disk)]);
+    }
+
+    /// <summary>Reads a shard. Returns null if its disk is offline.</summary>
+    public static async Task<ShardState?> TryVerifyAsync(IDisk? disk, Shard shard, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return disk is { Status.IsOnline: true } ? await disk.VerifyAsync(shard, cancellationToken) : null;
+        }
+        catch (StorageUnavailableException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Looks for the shard files of an unreadable blob on all disks, in case the locator is outdated, as after restoring older metadata.</summary>
+    private static async ValueTask<Placement> AdoptAsync(PoolLayout layout, StoredBlob blob, Placement placement, CancellationToken cancellationToken)
+    {
+        for (var index = 0; index < placement.Slots.Length; index++)
+        {
+            var shard = placement.ShardAt(index, blob.Id, blob.Length) with { Locator = "" };
+            var isNeeded = !placement.Slots[index].IsConfirmed || !layout.MayBeReadable(placement.Slots[index].Disk);
+            foreach (var disk in isNeeded ? layout.Disks : [])
+            {
+                if (placement.IndexOf(disk.Id, shard) < 0 && await TryVerifyAsync(disk, shard, cancellationToken) == ShardState.Intact)
+                {
+                    placement = placement with { Slots = placement.Slots.SetItem(index, new Slot(disk.Id, "")) };
+                    break;
+                }
+            }
+        }
+
+        return placement;
+    }
+
+    /// <summary>Writes the planned shards. Returns the resulting placement, and a placement with the written shards if they cannot be used.</summary>
+    private async ValueTask<(Placement After, Placement? Unused)> RebuildAsync(
+        PoolLayout layout, StoredBlob blob, Placement source, RepairPlan plan, bool areKeepersIntact, CancellationToken cancellationToken)
+    {
+        var damaged = new bool[source.Slots.Length];
+        ImmutableArray<Slot> written = [];
+        try
+        {
+            await using var content = plan.HasWrites
+                ? await ShardReader.OpenAsync(blob.Id, blob.Length, source, layout.Find, 0, blob.Length, index => damaged[index] = true, pool.Time, cancellationToken)
+                : null;
+            if (content is not null)
+            {
+                written = (await ShardWriter.WriteAsync(blob.Id, plan.Code, plan.Targets, content, blob.Length, isRepair: true, static _ => false, pool.Time, cancellationToken)).Slots;
+                Interlocked.Add(ref _shardsWritten, written.Count(slot => !slot.IsMissing));
+            }
+        }
+        catch (IOException e) when (e is BlobCorruptException or StorageUnavailableException)
+        {
+            // Too few shards are readable. The damage that was found is still recorded.
+        }
+
+        var suspects = source.Slots.Where((_, index) => damaged[index]).ToHashSet();
+        if (plan.Code.Data == source.DataShards)
+        {
+            var merged = plan.Merge(written, areKeepersIntact && suspects.Count == 0);
+            return (source with { Slots = [.. merged.Select((slot, index) => written.ElementAtOrDefault(index) == slot ? slot : Mark(slot))] }, null);
+        }
+
+        var converted = new Placement(plan.Code.Data, written);
+        return !written.IsEmpty && written.All(slot => slot.IsConfirmed) ? (converted, null) : (source with { Slots = [.. source.Slots.Select(Mark)] }, converted);
+
+        Slot Mark(Slot slot) => suspects.Contains(slot) ? slot with { IsSuspect = true } : slot;
+    }
+
+    private async ValueTask<bool> CommitAsync(StoredBlob blob, Placement before, Placement after, Placement? unused, CancellationToken cancellationToken)
+    {
+        var (oldShards, newShards) = (before.ListShards(blob.Id, blob.Length).ToList(), after.ListShards(blob.Id, blob.Length).ToList());
+        var hasChanged = after.Epoch != 0 || before.Epoch != 0 || blob.Backend != Placement.BackendName
+            || after.DataShards != before.DataShards || !after.Slots.ToHashSet().SetEquals(before.Slots);
+        var locator = (after with { Revision = before.Revision + 1 }).ToString();
+        var isCommitted = hasChanged && await pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards)), cancellationToken);
+
+        // Another repair may have committed the same shards. The releaser checks that before it deletes them.
+        var surplus = ToReleases((unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)));
+        if (!surplus.IsEmpty)
+        {
+            await pool.Catalog.AddReleasesAsync(surplus, cancellationToken);
+        }
+
+        return isCommitted;
+    }
+
+    private ImmutableArray<ShardRelease> ToReleases(IEnumerable<(DiskId Disk, Shard Shard)> shards)
+        => [.. shards.Where(place => pool.Layout.MayBeReadable(place.Disk)).Select(place => new ShardRelease(place.Disk, place.Shard, pool.Time.GetUtcNow()))];
+}

@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Changes the states of disks: gives up disks that stay offline or whose node has left, and completes drains.</summary>
+internal sealed partial class DiskSupervisor(PoolContext pool)
+{
+    private const int PageSize = 256;
+
+    // A node's list of members can be briefly incomplete while it joins.
+    private static readonly TimeSpan DepartureDelay = TimeSpan.FromSeconds(3);
+
+    private readonly ConcurrentDictionary<DiskId, long> _offlineSince = new();
+
+    /// <summary>Returns the time for which this process has seen a disk offline, or null if it is online.</summary>
+    public TimeSpan? OfflineFor(DiskId disk) => _offlineSince.TryGetValue(disk, out var since) ? pool.Time.GetElapsedTime(since) : null;
+
+    /// <summary>Notes and logs which disks have gone offline or returned.</summary>
+    public void Observe()
+    {
+        var layout = pool.Layout;
+        foreach (var entry in layout.Map.Disks)
+        {
+            if (!layout.IsOnline(entry.Id) && _offlineSince.TryAdd(entry.Id, pool.Time.GetTimestamp()) && entry.IsMember && layout.Find(entry.Id) is { } disk)
+            {
+                LogOffline(pool.Logger, entry, disk.Status.Problem);
+            }
+            else if (layout.IsOnline(entry.Id) && _offlineSince.TryRemove(entry.Id, out _))
+            {
+                LogOnline(pool.Logger, entry);
+            }
+        }
+    }
+
+    /// <summary>Starts the rebuild of the disks that are not expected to return soon.</summary>
+    public async ValueTask GiveUpDisksAsync(CancellationToken cancellationToken)
+    {
+        var layout = pool.Layout;
+        foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsGone && !layout.Nodes.Contains(entry.Node) && OfflineFor(entry.Id) >= DepartureDelay))
+        {
+            await ChangeAsync(entry, DiskRegistration.Retire(entry), cancellationToken);
+        }
+
+        // When many domains are offline, the network is the likely cause, and most of their blobs could not be rebuilt anyway.
+        var offline = layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).ToList();
+        var replicas = layout.Code.Replicas;
+        if (offline.Count == 0 || offline.DistinctBy(layout.Domains.DomainOf, StringComparer.Ordinal).Count() > replicas.Parity
+            || layout.ChooseTargets(replicas, [], shardLength: 1).Contains(null))
+        {
+            return;
+        }
+
+        foreach (var entry in offline.Where(entry => OfflineFor(entry.Id) >= pool.Options.FailAfter))
+        {
+            await ChangeAsync(entry, entry with { State = DiskState.Failed }, cancellationToken);
+            LogFailed(pool.Logger, entry);
+        }
+    }
+
+    /// <summary>Marks the draining disks that no blob needs as drained, and forgets drained disks that are gone. Reads the whole repair queue.</summary>
+    public async ValueTask CompleteDrainsAsync(CancellationToken cancellationToken)
+    {
+        var layout = pool.Layout;
+        if (!layout.Map.IsSurveyed || layout.Map.Disks.All(entry => entry.IsMember))
+        {
+            return;
+        }
+
+        // After the survey, every blob with a shard on a draining disk is in the queue.
+        var needed = await RepairQueue.ListAsync(pool.Catalog, cancellationToken)
+            .SelectMany(blob => layout.PlacementOf(blob).Slots.Select(slot => slot.Disk)).ToHashSetAsync(cancellationToken: cancellationToken);
+        foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsMember))
+        {
+            var state = needed.Contains(entry.Id) ? DiskState.Draining : DiskState.Drained;
+            if (state != entry.State)
+            {
+                await pool.UpdateAsync(map => map.Epoch == layout.Map.Epoch && map.Find(entry.Id) == entry ? map.With(entry with { State = state }) : map, cancellationToken);
+                LogDrainState(pool.Logger, entry, state == DiskState.Drained ? "is drained and can be removed" : "is needed again by a write that finished late");
+            }
+            else if (state == DiskState.Drained && (entry.IsGone || OfflineFor(entry.Id) >= pool.Options.FailAfter))
+            {
+                await ForgetAsync(entry, cancellationToken);
+            }
+        }
+    }
+
+    private async ValueTask ForgetAsync(DiskEntry entry, CancellationToken cancellationToken)
+    {
+        while (await pool.Catalog.ListReleasesAsync(entry.Id, after: null, PageSize, cancellationToken) is { IsEmpty: false } page)
+        {
+            await pool.Catalog.RemoveReleasesAsync(page, cancellationToken);
+        }
+
+        // A drained disk that may return keeps its entry. It would otherwise be registered as a new, active disk.
+        await pool.UpdateAsync(map => entry.IsGone && map.Find(entry.Id) == entry ? map with { Disks = map.Disks.Remove(entry) } : map, cancellationToken);
+    }
+
+    private async ValueTask ChangeAsync(DiskEntry from, DiskEntry to, CancellationToken cancellationToken)
+        => await pool.UpdateAsync(map => map.Find(from.Id) == from ? map.With(to).NextEpoch() : map, cancellationToken);
+
+    [LoggerMessage(4893, LogLevel.Warning, "Disk {Disk} is offline: {Reason}")]
+    private static partial void LogOffline(ILogger logger, DiskEntry disk, string? reason);
+
+    [LoggerMessage(4894, LogLevel.Information, "Disk {Disk} is online")]
+    private static partial void LogOnline(ILogger logger, DiskEntry disk);
+
+    [LoggerMessage(4895, LogLevel.Warning, "Disk {Disk} has been offline for longer than storage.disk_timeout; rebuilding its shards on other disks")]
+    private static partial void LogFailed(ILogger logger, DiskEntry disk);
+
+    [LoggerMessage(4896, LogLevel.Information, "Disk {Disk} {Change}")]
+    private static partial void LogDrainState(ILogger logger, DiskEntry disk, string change);
+}

@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Groups disks into failure domains, the sets of disks that can fail together, and decides which codes they can hold. A domain is a zone if
+/// there are three zones, otherwise a node if there are several nodes, otherwise a device if there are three devices, otherwise a disk.
+/// </summary>
+internal sealed class FailureDomains
+{
+    private static readonly ErasureCode[] DefaultCodes = [new(4, 2), new(2, 2), new(1, 2), new(1, 1)];
+
+    private readonly ImmutableArray<DiskEntry> _members;
+    private readonly Func<DiskEntry, string> _domainOf;
+    private readonly int[] _sizes;
+
+    /// <param name="members">The disks that count for the choice of a code.</param>
+    /// <param name="configured">The code that an operator configured, or null.</param>
+    public FailureDomains(ImmutableArray<DiskEntry> members, ErasureCode? configured, bool prefersReplicas)
+    {
+        _members = members;
+        var zones = members.Any(disk => disk.Zone is not null) ? Count(ZoneOf) : 0;
+        HasTwoZones = zones == 2;
+        _domainOf = zones >= 3 ? ZoneOf : Count(NodeOf) > 1 ? NodeOf : Count(DeviceOf) >= 3 ? DeviceOf : DiskOf;
+        _sizes = SizesBy(_domainOf);
+        if (configured is { } wanted && !Fits(wanted) && Count(NodeOf) == 1 && members.Length >= wanted.Width)
+        {
+            // The operator asked for more shards than the devices can hold independently. The tolerance reports the consequence.
+            _domainOf = DiskOf;
+            _sizes = SizesBy(_domainOf);
+        }
+
+        Code = configured is { } code && Fits(code)
+            ? code
+            : DefaultCodes.FirstOrDefault(candidate => Fits(candidate) && (candidate.Data == 1 || !prefersReplicas), new ErasureCode(1, 0));
+    }
+
+    /// <summary>The configured code if it fits, otherwise the best default.</summary>
+    public ErasureCode Code { get; }
+
+    /// <summary>True if every blob must have a shard in both zones, although the domains are nodes.</summary>
+    public bool HasTwoZones { get; }
+
+    public static string ZoneOf(DiskEntry disk) => disk.Zone ?? $" {disk.Node}";
+
+    public string DomainOf(DiskEntry disk) => _domainOf(disk);
+
+    /// <summary>Returns true if the code can be placed so that it survives the loss of any domain, or has no parity and enough disks.</summary>
+    public bool Fits(ErasureCode code) => _members.Length >= code.Width && (code.Parity == 0 || MaxShardsPerDomain(code) <= code.Parity);
+
+    /// <summary>Returns the lowest limit of shards per domain that leaves room for all shards of a blob.</summary>
+    public int MaxShardsPerDomain(ErasureCode code)
+    {
+        for (var limit = 1; limit < code.Width; limit++)
+        {
+            var room = 0;
+            foreach (var size in _sizes)
+            {
+                room += Math.Min(size, limit);
+            }
+
+            if (room >= code.Width)
+            {
+                return limit;
+            }
+        }
+
+        return code.Width;
+    }
+
+    public int MaxShardsPerZone(ErasureCode code) => HasTwoZones ? Math.Max(1, code.Width - 1) : code.Width;
+
+    /// <summary>Returns the failures that every complete blob survives, whichever disks it was placed on.</summary>
+    public FailureTolerance GetTolerance()
+        => new(Code.Parity, Survives(DeviceOf), Survives(NodeOf), _members.Any(disk => disk.Zone is not null) ? Survives(ZoneOf, isZone: true) : 0);
+
+    private static string NodeOf(DiskEntry disk) => disk.Node;
+
+    private static string DeviceOf(DiskEntry disk) => disk.Device.Length == 0 ? DiskOf(disk) : $"{disk.Node} {disk.Device}";
+
+    private static string DiskOf(DiskEntry disk) => $"{disk.Node} {disk.Id}";
+
+    private int Count(Func<DiskEntry, string> keyOf) => SizesBy(keyOf).Length;
+
+    private int[] SizesBy(Func<DiskEntry, string> keyOf) => [.. _members.CountBy(keyOf, StringComparer.Ordinal).Select(group => group.Value)];
+
+    private int Survives(Func<DiskEntry, string> keyOf, bool isZone = false)
+    {
+        return Math.Min(For(Code), For(Code.Replicas));
+
+        int For(ErasureCode code)
+        {
+            var mostShards = _members.GroupBy(keyOf, StringComparer.Ordinal)
+                .Select(group => group.CountBy(_domainOf, StringComparer.Ordinal).Sum(domain => Math.Min(domain.Value, MaxShardsPerDomain(code))))
+                .Select(shards => isZone ? Math.Min(shards, MaxShardsPerZone(code)) : shards);
+            var lost = 0;
+            return mostShards.OrderDescending().TakeWhile(shards => (lost += shards) <= code.Parity).Count();
+        }
+    }
+}

@@ -1,0 +1,95 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Applies operators' changes to the pool. The changes are stored in the metadata, so they continue after restarts.</summary>
+internal sealed class PoolAdministration(PoolContext pool)
+{
+    /// <summary>Starts moving all shards off a disk.</summary>
+    /// <exception cref="PoolChangeException">The other disks cannot provide the same redundancy, or lack the space.</exception>
+    public async ValueTask DrainAsync(DiskId disk, CancellationToken cancellationToken)
+    {
+        var layout = await pool.RefreshAsync(cancellationToken);
+        if (Require(layout.Map, disk).IsMember)
+        {
+            RequireRedundancy(layout.Map, disk);
+            await RequireSpaceAsync(layout, disk, cancellationToken);
+            await pool.UpdateAsync(map => RequireRedundancy(map, disk).NextEpoch(), cancellationToken);
+        }
+    }
+
+    /// <summary>Cancels a drain, or puts a drained disk back into use.</summary>
+    public async ValueTask ActivateAsync(DiskId disk, CancellationToken cancellationToken)
+        => await pool.UpdateAsync(
+            map => Require(map, disk) switch
+            {
+                { IsGone: true } entry => throw new PoolChangeException($"Disk {entry} was replaced or its node was removed."),
+                { IsMember: true } => map,
+                var entry => map.With(entry with { State = DiskState.Active }).NextEpoch(),
+            },
+            cancellationToken);
+
+    /// <summary>Rebuilds the shards of an offline disk without waiting for <see cref="PoolOptions.FailAfter"/>.</summary>
+    public async ValueTask FailAsync(DiskId disk, CancellationToken cancellationToken)
+        => await pool.UpdateAsync(
+            map => Require(map, disk) switch
+            {
+                var entry when pool.Layout.IsOnline(disk) => throw new PoolChangeException($"Disk {entry} is online. Use 'bleepstore disk drain' to take it out of use."),
+                { State: DiskState.Active } entry => map.With(entry with { State = DiskState.Failed }).NextEpoch(),
+                _ => map,
+            },
+            cancellationToken);
+
+    /// <summary>Drains all disks of a node, even if the code must shrink. Returns true once no blob needs them. Call it repeatedly.</summary>
+    public async ValueTask<bool> DrainNodeAsync(string node, CancellationToken cancellationToken)
+    {
+        await pool.RefreshAsync(cancellationToken);
+        var layout = await pool.UpdateAsync(
+            map =>
+            {
+                var members = map.Disks.Where(entry => entry.Node == node && entry.IsMember).ToList();
+                return members.Count == 0 ? map
+                    : members.Count == map.Disks.Count(entry => entry.IsMember) ? throw new PoolChangeException($"No other node has a disk that can take the data of node {node}.")
+                    : members.Aggregate(map, (updated, entry) => updated.With(entry with { State = DiskState.Draining })).NextEpoch();
+            },
+            cancellationToken);
+        return layout.Map.Disks.Where(entry => entry.Node == node).All(entry => entry.State == DiskState.Drained);
+    }
+
+    private DiskEntry Require(PoolMap map, DiskId disk)
+        => pool.Options.IsReadOnly ? throw new PoolChangeException("The server is read-only.")
+            : map.Find(disk) ?? throw new PoolChangeException($"Disk {disk} was not found. Run 'bleepstore disk list' to see the disks.");
+
+    /// <summary>Returns the map in which the disk is draining.</summary>
+    private PoolMap RequireRedundancy(PoolMap map, DiskId disk)
+    {
+        var entry = Require(map, disk);
+        var drained = entry.IsMember ? map.With(entry with { State = DiskState.Draining }) : map;
+        var (before, after) = (new PoolLayout(map, [], pool.DiskSet.Nodes), new PoolLayout(drained, [], pool.DiskSet.Nodes));
+        if (!drained.Disks.Any(other => other.State == DiskState.Active))
+        {
+            throw new PoolChangeException($"Disk {entry} is the only disk in use. Add another disk first.");
+        }
+
+        return after.Code.Parity < before.Code.Parity || (before.Code == before.Configured && after.Code != before.Code)
+            ? throw new PoolChangeException($"Without disk {entry}, there are too few disks for the code {before.Code}. Add a disk first, or set storage.code to {after.Code}.")
+            : drained;
+    }
+
+    private static async ValueTask RequireSpaceAsync(PoolLayout layout, DiskId id, CancellationToken cancellationToken)
+    {
+        if (layout.Find(id) is not { Status.IsOnline: true } disk)
+        {
+            return;
+        }
+
+        var available = layout.Map.Disks.Where(entry => entry.State == DiskState.Active && entry.Id != id)
+            .Select(entry => layout.Find(entry.Id)?.Status).OfType<DiskStatus>()
+            .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path)).Sum(status => status.AvailableBytes);
+
+        // The used space includes other files on the device. Listing the shards is exact but slow.
+        if (disk.Status.TotalBytes - disk.Status.AvailableBytes > available
+            && await disk.ListAsync(cancellationToken).Select(shard => shard.Length).SumAsync(cancellationToken) > available)
+        {
+            throw new PoolChangeException($"The other disks have too little free space for the data on disk {layout.Map.Find(id)}. Add a disk first.");
+        }
+    }
+}

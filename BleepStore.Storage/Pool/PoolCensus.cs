@@ -1,0 +1,139 @@
+using System.Globalization;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Counts the blobs that lack shards, and describes the state of the pool for operators.</summary>
+internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, BlobRepairer repairer)
+{
+    // Counting the blobs on an offline disk reads the metadata of all blobs. A node that merely restarts should not cause that.
+    private static readonly TimeSpan FullCountDelay = TimeSpan.FromSeconds(30);
+
+    private volatile Counts _queued = new();
+    private volatile Counts? _onOfflineDisks;
+
+    public PoolStatus Status
+    {
+        get
+        {
+            var layout = pool.Layout;
+            var isOutage = layout.Map.Disks.Any(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id));
+            var (queued, offline) = (_queued, isOutage ? _onOfflineDisks : null);
+            var status = new PoolStatus(layout.Code, layout.Domains.GetTolerance(), [.. layout.Map.Disks.Where(IsListed).Select(Describe)])
+            {
+                UnderReplicated = Sum(queued.UnderReplicated, offline?.UnderReplicated),
+                Unreadable = Sum(queued.Unreadable, offline?.Unreadable),
+                Lost = queued.Lost,
+                Queued = queued.All,
+                IsSurveying = !layout.Map.IsSurveyed || (isOutage && offline is null),
+                RepairedShards = repairer.ShardsWritten,
+            };
+            return status with { Problems = [.. FindProblems(layout, status)] };
+
+            bool IsListed(DiskEntry entry) => entry.State != DiskState.Drained || layout.IsOnline(entry.Id);
+
+            DiskReport Describe(DiskEntry entry) => new(entry.Id, entry.State, layout.Find(entry.Id)?.Status ?? new DiskStatus(entry.Node, entry.Path)
+            {
+                Zone = entry.Zone,
+                Device = entry.Device,
+                Problem = entry.IsGone ? "It was replaced or its node was removed." : "No running node has this disk.",
+            });
+        }
+    }
+
+    public async ValueTask CountQueueAsync(CancellationToken cancellationToken)
+    {
+        var (layout, counts) = (pool.Layout, new Counts());
+        await foreach (var blob in RepairQueue.ListAsync(pool.Catalog, cancellationToken))
+        {
+            counts = counts.Add(layout, blob);
+        }
+
+        _queued = counts;
+    }
+
+    /// <summary>Counts the blobs that are not queued but have shards on disks that have been offline for a while.</summary>
+    public async ValueTask CountOfflineAsync(CancellationToken cancellationToken)
+    {
+        var (layout, counts) = (pool.Layout, new Counts());
+        BlobId? cursor = null;
+        while (layout.Map.Disks.Any(entry => entry.State == DiskState.Active && supervisor.OfflineFor(entry.Id) >= FullCountDelay))
+        {
+            (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, PoolSurvey.PageSize, cancellationToken);
+            counts = blobs.Where(blob => layout.PlacementOf(blob).Epoch != 0).Aggregate(counts, (sum, blob) => sum.Add(layout, blob));
+            if (cursor is null)
+            {
+                _onOfflineDisks = counts;
+                return;
+            }
+        }
+
+        _onOfflineDisks = null;
+    }
+
+    private static BlobTally Sum(BlobTally first, BlobTally? second) => new(first.Blobs + (second?.Blobs ?? 0), first.Bytes + (second?.Bytes ?? 0));
+
+    private static IEnumerable<string> FindProblems(PoolLayout layout, PoolStatus status)
+    {
+        if (status.Lost.Blobs > 0)
+        {
+            yield return $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored. Run 'bleepstore scrub' to list the affected objects.";
+        }
+
+        if (status.Unreadable.Blobs > status.Lost.Blobs)
+        {
+            yield return $"{Blobs(status.Unreadable.Blobs - status.Lost.Blobs)} too few shards on online disks to be read.";
+        }
+
+        if (status.UnderReplicated.Blobs > status.Unreadable.Blobs)
+        {
+            yield return $"{Blobs(status.UnderReplicated.Blobs - status.Unreadable.Blobs)} reduced redundancy.";
+        }
+
+        foreach (var node in layout.SilentNodes)
+        {
+            yield return node.Length == 0 ? "No disk is usable." : $"Node {node} has not reported any disk.";
+        }
+
+        foreach (var disk in status.Disks)
+        {
+            var entry = layout.Map.Find(disk.Id)!;
+            if (entry.IsMember && disk.Status.Problem is { } problem)
+            {
+                yield return $"Disk {entry} {(entry.State == DiskState.Failed ? "has failed" : "is offline")}: {problem}";
+            }
+            else if (entry.IsMember && disk.Status.AvailableBytes <= 0)
+            {
+                yield return $"Disk {entry} is full.";
+            }
+            else if (entry.State == DiskState.Draining && !disk.Status.IsOnline)
+            {
+                yield return $"The shards of disk {entry} are being rebuilt on other disks.";
+            }
+        }
+
+        if (layout.Configured is { } configured && configured != layout.Code)
+        {
+            yield return $"There are too few disks or nodes for the configured code {configured}, so new objects use {layout.Code}. Add disks or change storage.code.";
+        }
+
+        static string Blobs(long count) => count == 1 ? "1 blob has" : string.Create(CultureInfo.InvariantCulture, $"{count:N0} blobs have");
+    }
+
+    private sealed record Counts(BlobTally All = default, BlobTally UnderReplicated = default, BlobTally Unreadable = default, BlobTally Lost = default)
+    {
+        public Counts Add(PoolLayout layout, StoredBlob blob)
+        {
+            var placement = layout.PlacementOf(blob);
+            var margin = layout.MarginOf(placement);
+
+            // A suspect shard on an offline disk could not be verified and may be intact.
+            var recoverable = placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.MayBeReadable(slot.Disk));
+            var parity = layout.Accepts(placement.Code, blob.Length) ? placement.Code.Parity : layout.Code.Parity;
+            return new Counts(
+                All.Add(blob.Length),
+                margin < parity ? UnderReplicated.Add(blob.Length) : UnderReplicated,
+                margin < 0 ? Unreadable.Add(blob.Length) : Unreadable,
+                recoverable < placement.DataShards ? Lost.Add(blob.Length) : Lost);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using Microsoft.Extensions.Logging;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The state that all parts of a pool share: its disks, its view of the metadata and the latest known pool map. Thread-safe.</summary>
+internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOptions options, TimeProvider time, ILogger logger)
+{
+    private readonly Lock _lock = new();
+    private volatile PoolLayout _layout = new(PoolMap.Empty, disks.Disks, disks.Nodes);
+    private string? _mapText;
+    private long _readsStarted;
+    private long _readApplied;
+
+    public IDiskSet DiskSet => disks;
+
+    public IPoolCatalog Catalog => catalog;
+
+    public PoolOptions Options => options;
+
+    public TimeProvider Time => time;
+
+    public ILogger Logger => logger;
+
+    public PoolLayout Layout
+    {
+        get
+        {
+            var layout = _layout;
+            if (layout.Disks == disks.Disks && layout.Nodes.AsSpan().SequenceEqual(disks.Nodes.AsSpan()))
+            {
+                return layout;
+            }
+
+            lock (_lock)
+            {
+                return _layout = new PoolLayout(_layout.Map, disks.Disks, disks.Nodes);
+            }
+        }
+    }
+
+    /// <summary>The time for which a request waits for offline disks. In a cluster, it matches the time that requests wait for the metadata.</summary>
+    public TimeSpan RetryTimeout => disks.Nodes.Length > 1 ? options.PeerTimeout : TimeSpan.Zero;
+
+    /// <summary>Rereads the pool map and applies a change to it, repeatedly if another node changes the map in between.</summary>
+    /// <param name="change">Returns the new map, or its argument to change nothing.</param>
+    public async ValueTask<PoolLayout> UpdateAsync(Func<PoolMap, PoolMap> change, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (text, map) = await ReadAsync(cancellationToken);
+            var changed = options.IsReadOnly ? map : change(map);
+            if (ReferenceEquals(changed, map))
+            {
+                return Layout;
+            }
+
+            if (await catalog.UpdateMapAsync(text, changed.ToString(), changed.Epoch, cancellationToken))
+            {
+                await ReadAsync(cancellationToken);
+                return Layout;
+            }
+        }
+    }
+
+    /// <summary>Rereads the pool map and adds the disks that it lacks.</summary>
+    public ValueTask<PoolLayout> RefreshAsync(CancellationToken cancellationToken) => UpdateAsync(map => DiskRegistration.Apply(map, disks), cancellationToken);
+
+    private async ValueTask<(string? Text, PoolMap Map)> ReadAsync(CancellationToken cancellationToken)
+    {
+        var number = Interlocked.Increment(ref _readsStarted);
+        var text = await catalog.ReadMapAsync(cancellationToken);
+        lock (_lock)
+        {
+            var map = text == _mapText ? _layout.Map : text is null ? PoolMap.Empty : PoolMap.Parse(text);
+
+            // A slow read must not replace the result of a read that started later.
+            if (number > _readApplied)
+            {
+                _layout = text == _mapText ? _layout : new PoolLayout(map, disks.Disks, disks.Nodes);
+                (_readApplied, _mapText) = (number, text);
+            }
+
+            return (text, map);
+        }
+    }
+}

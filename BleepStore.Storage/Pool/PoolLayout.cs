@@ -1,0 +1,179 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Decides where shards belong, given one version of the pool map. Only the status of the disks changes over its lifetime.</summary>
+internal sealed class PoolLayout
+{
+    private readonly Dictionary<DiskId, IDisk> _disks = [];
+    private readonly Dictionary<DiskId, Member> _members = [];
+    private readonly Member[] _candidates;
+
+    public PoolLayout(PoolMap map, ImmutableArray<IDisk> disks, ImmutableArray<string> nodes)
+    {
+        (Map, Disks, Nodes) = (map, disks, nodes);
+        foreach (var disk in disks.OrderBy(disk => disk.Status.IsOnline))
+        {
+            _disks[disk.Id] = disk;
+        }
+
+        // A node that has not reported its disks counts as one offline disk. Otherwise, the first node of a new cluster would accept writes alone.
+        SilentNodes = [.. nodes.Where(node => !map.Disks.Any(entry => entry.Node == node && !entry.IsGone))];
+        var placeholders = SilentNodes.Select(node => new DiskEntry(0, node, Zone: null, "", "", HasLegacyBlobs: false));
+        Configured = ErasureCode.TryParse(map.Code, out var code) ? code : null;
+        Domains = new FailureDomains([.. map.Disks.Where(entry => entry.IsMember), .. placeholders], Configured, map.PrefersReplicas);
+        foreach (var entry in map.Disks)
+        {
+            _members[entry.Id] = new Member(entry, Domains.DomainOf(entry), FailureDomains.ZoneOf(entry), Find(entry.Id));
+        }
+
+        _candidates = [.. _members.Values.Where(member => member.Entry.State == DiskState.Active && member.Disk is not null)];
+    }
+
+    public PoolMap Map { get; }
+
+    public ImmutableArray<IDisk> Disks { get; }
+
+    public ImmutableArray<string> Nodes { get; }
+
+    /// <summary>The cluster members that have no disk in the map.</summary>
+    public ImmutableArray<string> SilentNodes { get; }
+
+    public FailureDomains Domains { get; }
+
+    public ErasureCode? Configured { get; }
+
+    public ErasureCode Code => Domains.Code;
+
+    /// <summary>Changes when a blob that could not be repaired may have become repairable, or the reverse.</summary>
+    public int Fingerprint => Map.Disks.Aggregate(
+        HashCode.Combine(Map.Epoch, SilentNodes.Length),
+        (hash, entry) => HashCode.Combine(hash, entry.State, IsOnline(entry.Id), Find(entry.Id)?.Status.AvailableBytes > 0));
+
+    public IDisk? Find(DiskId id) => _disks.GetValueOrDefault(id);
+
+    public bool IsOnline(DiskId id) => Find(id)?.Status.IsOnline == true;
+
+    /// <summary>Returns true if a disk is online or may return.</summary>
+    public bool MayBeReadable(DiskId id) => IsOnline(id) || _members.GetValueOrDefault(id) is { Entry.IsGone: false };
+
+    /// <summary>Returns a blob's placement. A blob of the local backend may have a replica on any disk that predates the pool.</summary>
+    public Placement PlacementOf(StoredBlob blob)
+    {
+        if (blob.Backend == Placement.BackendName)
+        {
+            return Placement.Parse(blob.Id, blob.Locator);
+        }
+
+        var legacy = Map.Disks.Where(entry => entry.HasLegacyBlobs).Select(entry => entry.Id)
+            .Union(Disks.Where(disk => disk.Status.HasLegacyBlobs).Select(disk => disk.Id));
+        var holders = legacy.Any() ? legacy : _disks.Keys.DefaultIfEmpty();
+        return new Placement(1, [.. holders.Select(id => new Slot(id, blob.Locator, IsSuspect: true))]);
+    }
+
+    /// <summary>Returns true if a blob may keep its code. Adding disks alone does not convert blobs between two erasure codes.</summary>
+    public bool Accepts(ErasureCode code, long length)
+        => code == Code || code == Code.For(length) || (Configured != Code && code.Data > 1 && code.Parity >= Code.Parity && Domains.Fits(code));
+
+    /// <summary>Returns true if a blob has all its shards, in an accepted code and on the right disks.</summary>
+    public bool IsSatisfiedBy(Placement placement, long length)
+        => Accepts(placement.Code, length) && FindKeepers(placement.Code, placement.Slots).All(disk => !disk.IsNone);
+
+    /// <summary>Sets a placement's epoch, which determines whether the blob is queued for repair.</summary>
+    public Placement Stamp(Placement placement, long length) => placement with { Epoch = IsSatisfiedBy(placement, length) ? Map.Epoch : 0 };
+
+    /// <summary>Returns, for each slot, its disk if the shard is confirmed and may stay there, and no disk otherwise.</summary>
+    public DiskId[] FindKeepers(ErasureCode code, ImmutableArray<Slot> slots)
+    {
+        var chosen = new List<Member>(slots.Length);
+        var keepers = new DiskId[slots.Length];
+        for (var i = 0; i < slots.Length && chosen.Count < code.Width; i++)
+        {
+            if (slots[i].IsConfirmed && _members.GetValueOrDefault(slots[i].Disk) is { Entry.State: DiskState.Active } member && HasRoom(code, chosen, member))
+            {
+                chosen.Add(member);
+                keepers[i] = slots[i].Disk;
+            }
+        }
+
+        return keepers;
+    }
+
+    /// <summary>
+    /// Chooses disks for the slots that have no keeper, at random and weighted by free space. The result is null for the keepers' slots, and
+    /// for slots for which no disk is available.
+    /// </summary>
+    /// <param name="keepers">The disks that already hold shards, by slot. May be empty.</param>
+    /// <param name="shardLength">The free space that a disk needs.</param>
+    /// <param name="excluded">Disks that must not be chosen.</param>
+    public IDisk?[] ChooseTargets(ErasureCode code, ReadOnlySpan<DiskId> keepers, long shardLength, ICollection<DiskId>? excluded = null)
+    {
+        var chosen = new List<Member>(code.Width);
+        foreach (var keeper in keepers)
+        {
+            if (!keeper.IsNone)
+            {
+                chosen.Add(_members[keeper]);
+            }
+        }
+
+        // Sorting by exponentially distributed keys draws without replacement, in proportion to the weights.
+        var order = (Member[])_candidates.Clone();
+        var keys = Array.ConvertAll(order, member => member.Disk!.Status is { IsOnline: true } status && status.AvailableBytes >= shardLength
+            ? -Math.Log(RandomNumberGenerator.GetInt32(1, int.MaxValue) / (double)int.MaxValue) / Math.Max(1, status.AvailableBytes)
+            : double.PositiveInfinity);
+        Array.Sort(keys, order);
+
+        var targets = new IDisk?[code.Width];
+        for (int slot = 0, next = 0; slot < code.Width; slot++)
+        {
+            for (var isFilled = slot < keepers.Length && !keepers[slot].IsNone; !isFilled && next < order.Length && double.IsFinite(keys[next]); next++)
+            {
+                if (excluded?.Contains(order[next].Entry.Id) != true && HasRoom(code, chosen, order[next]))
+                {
+                    chosen.Add(order[next]);
+                    (targets[slot], isFilled) = (order[next].Disk, true);
+                }
+            }
+        }
+
+        return targets;
+    }
+
+    /// <summary>Returns true if shards on these disks restore a blob after the loss of any one domain. A code without parity needs all shards.</summary>
+    public bool IsDurable(ErasureCode code, IEnumerable<DiskId> disks)
+    {
+        var domains = disks.Where(disk => !disk.IsNone).Select(disk => _members.GetValueOrDefault(disk)?.Domain).OfType<string>().ToList();
+        var atRisk = 0;
+        for (var i = 0; i < domains.Count && code.Parity > 0; i++)
+        {
+            var domain = domains[i];
+            atRisk = Math.Max(atRisk, domains.Count(other => other == domain));
+        }
+
+        return domains.Count - atRisk >= code.Data;
+    }
+
+    /// <summary>Returns the number of reachable, confirmed shards that a blob can still lose. Negative if the blob is unreadable.</summary>
+    public int MarginOf(Placement placement) => placement.Slots.Count(slot => slot.IsConfirmed && IsOnline(slot.Disk)) - placement.DataShards;
+
+    private bool HasRoom(ErasureCode code, List<Member> chosen, Member member)
+    {
+        var (inDomain, inZone) = (0, 0);
+        foreach (var other in chosen)
+        {
+            if (ReferenceEquals(other, member))
+            {
+                return false;
+            }
+
+            inDomain += other.Domain == member.Domain ? 1 : 0;
+            inZone += other.Zone == member.Zone ? 1 : 0;
+        }
+
+        return inDomain < Domains.MaxShardsPerDomain(code) && inZone < Domains.MaxShardsPerZone(code);
+    }
+
+    private sealed record Member(DiskEntry Entry, string Domain, string Zone, IDisk? Disk);
+}

@@ -1,0 +1,79 @@
+using System.Runtime.CompilerServices;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>Lists the blobs that have shards on any disk, each once.</summary>
+internal static class PoolListing
+{
+    private const int BatchSize = 256;
+
+    /// <remarks>A blob that is not in use has no locator in the metadata. It is listed last, with a placement built from the shards that were found.</remarks>
+    /// <exception cref="StorageUnavailableException">Some disks are offline. It is thrown after the other disks have been listed.</exception>
+    public static async IAsyncEnumerable<StoredBlob> ListAsync(PoolContext pool, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (layout, listed) = (pool.Layout, new BlobIdSet());
+        var unused = new Dictionary<(BlobId Blob, int DataShards), List<(DiskId Disk, Shard Shard)>>();
+        var offline = layout.Map.Disks.Where(entry => entry.IsMember && !layout.IsOnline(entry.Id)).Select(entry => entry.ToString()).Concat(layout.SilentNodes).ToList();
+        foreach (var disk in layout.Disks.Where(disk => disk.Status.IsOnline))
+        {
+            await using var batches = disk.ListAsync(cancellationToken).Where(shard => !listed.Contains(shard.Blob)).Chunk(BatchSize).GetAsyncEnumerator(cancellationToken);
+            while (await NextAsync(batches, disk))
+            {
+                var entries = await Task.WhenAll(batches.Current.Select(shard => pool.Catalog.FindAsync(shard.Blob, cancellationToken).AsTask()));
+                foreach (var (shard, entry) in batches.Current.Zip(entries))
+                {
+                    if (entry.Blob is null)
+                    {
+                        unused.TryAdd((shard.Blob, shard.DataShards), []);
+                        unused[(shard.Blob, shard.DataShards)].Add((disk.Id, shard));
+                    }
+                    else if (listed.Add(shard.Blob))
+                    {
+                        yield return entry.Blob.Value;
+                    }
+                }
+            }
+        }
+
+        foreach (var blob in unused.Where(pair => !listed.Contains(pair.Key.Blob)).SelectMany(pair => Assemble(pair.Key.Blob, pair.Key.DataShards, pair.Value)))
+        {
+            yield return blob;
+        }
+
+        if (offline.Count > 0)
+        {
+            throw new StorageUnavailableException($"Failed to list the blobs on offline disks: {string.Join(", ", offline)}.") { IsPartialListing = true };
+        }
+
+        async ValueTask<bool> NextAsync(IAsyncEnumerator<Shard[]> batches, IDisk disk)
+        {
+            try
+            {
+                return await batches.MoveNextAsync();
+            }
+            catch (StorageUnavailableException)
+            {
+                offline.Add(disk.Id.ToString());
+                return false;
+            }
+        }
+    }
+
+    // An interrupted repair can leave the same shard on two disks. A second placement then holds the duplicates.
+    private static IEnumerable<StoredBlob> Assemble(BlobId blob, int dataShards, List<(DiskId Disk, Shard Shard)> shards)
+    {
+        if (dataShards > ErasureCode.MaxData || shards.Exists(place => place.Shard.Index >= dataShards + ErasureCode.MaxParity))
+        {
+            yield break;
+        }
+
+        var length = shards.Max(place => place.Shard.Length) * dataShards;
+        var bySlot = shards.Index().ToLookup(place => dataShards == 1 ? place.Index : place.Item.Shard.Index, place => new Slot(place.Item.Disk, place.Item.Shard.Locator));
+        var width = Math.Max(dataShards, bySlot.Max(slot => slot.Key) + 1);
+        for (var copy = 0; copy < bySlot.Max(slot => slot.Count()); copy++)
+        {
+            var slots = Enumerable.Range(0, width).Select(index => bySlot[index].Skip(copy).FirstOrDefault(Slot.Missing));
+            yield return PoolWriter.ToBlob(blob, new Placement(dataShards, [.. slots]), length);
+        }
+    }
+}

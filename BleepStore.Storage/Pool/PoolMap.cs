@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>A disk's entry in the <see cref="PoolMap"/>, with its last known location.</summary>
+internal sealed record DiskEntry(uint Number, string Node, string? Zone, string Path, string Device, bool HasLegacyBlobs)
+{
+    public DiskState State { get; init; }
+
+    /// <summary>True if the disk was replaced or its node left the cluster, so it is not expected to return.</summary>
+    public bool IsGone { get; init; }
+
+    [JsonIgnore]
+    public DiskId Id => new(Number);
+
+    /// <summary>Whether the disk counts when a code is chosen. A failed disk does, so that a failure never changes the code.</summary>
+    [JsonIgnore]
+    public bool IsMember => State is DiskState.Active or DiskState.Failed;
+
+    public override string ToString() => Node.Length == 0 ? $"{Id} ({Path})" : $"{Id} ({Node}:{Path})";
+}
+
+/// <summary>The disks of the pool and their states. All nodes share this record through the metadata.</summary>
+/// <param name="Epoch">Increases with every change that can require existing blobs to move.</param>
+internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<DiskEntry> Disks)
+{
+    private const int CurrentFormat = 1;
+
+    public static PoolMap Empty { get; } = new(CurrentFormat, Epoch: 0, []);
+
+    /// <summary>The code that an operator last configured, or null.</summary>
+    public string? Code { get; init; }
+
+    /// <summary>True for a cluster that predates erasure coding. It keeps storing replicas until a code is configured.</summary>
+    public bool PrefersReplicas { get; init; }
+
+    /// <summary>The latest epoch for which every misplaced blob has been added to the repair queue.</summary>
+    public long SurveyedEpoch { get; init; }
+
+    /// <summary>The ID of the last blob that has been checked against <see cref="Epoch"/>, or null.</summary>
+    public string? SurveyCursor { get; init; }
+
+    [JsonIgnore]
+    public bool IsSurveyed => SurveyedEpoch == Epoch;
+
+    /// <exception cref="InvalidDataException">The map is corrupt or from a newer release.</exception>
+    public static PoolMap Parse(string text)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(text, Json.Default.PoolMap) is { Format: CurrentFormat, Disks.IsDefault: false } map
+                ? map
+                : throw new InvalidDataException("The list of disks in the metadata was written by a newer release.");
+        }
+        catch (JsonException e)
+        {
+            throw new InvalidDataException($"The list of disks in the metadata is corrupt: {e.Message}", e);
+        }
+    }
+
+    public DiskEntry? Find(DiskId id) => Disks.FirstOrDefault(disk => disk.Id == id);
+
+    /// <summary>Adds or replaces an entry.</summary>
+    public PoolMap With(DiskEntry entry) => this with { Disks = Find(entry.Id) is { } old ? Disks.Replace(old, entry) : Disks.Add(entry) };
+
+    public PoolMap NextEpoch() => this with { Epoch = Epoch + 1, SurveyCursor = null };
+
+    public override string ToString() => JsonSerializer.Serialize(this, Json.Default.PoolMap);
+
+    [JsonSerializable(typeof(PoolMap))]
+    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true)]
+    private sealed partial class Json : JsonSerializerContext;
+}

@@ -1,0 +1,198 @@
+using System.Collections.Immutable;
+using Microsoft.Extensions.Logging;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Stores each blob as replicas or erasure-coded shards on several disks of one node or a cluster. It also reads and deletes the blobs that the
+/// local backend wrote to those disks. <see cref="PoolWorker"/> does the background work.
+/// </summary>
+internal sealed class PoolObjectStorage : IObjectStorage
+{
+    private readonly PoolWriter _writer;
+    private readonly PoolReader _reader;
+
+    private PoolObjectStorage(PoolContext context)
+    {
+        Context = context;
+        Damage = new DamageReports(context);
+        Repairer = new BlobRepairer(context);
+        Supervisor = new DiskSupervisor(context);
+        Census = new PoolCensus(context, Supervisor, Repairer);
+        Admin = new PoolAdministration(context);
+        (_writer, _reader) = (new PoolWriter(context), new PoolReader(context, Damage));
+    }
+
+    public string Name => Placement.BackendName;
+
+    public bool IsDurable => true;
+
+    /// <summary>An estimate of the object data that still fits, after parity and the disks' reserves.</summary>
+    public long? FreeBytes
+    {
+        get
+        {
+            var layout = Context.Layout;
+            var available = layout.Map.Disks.Where(entry => entry.State == DiskState.Active).Select(entry => layout.Find(entry.Id)?.Status).OfType<DiskStatus>()
+                .Where(status => status.IsOnline).DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path));
+            return available.Sum(status => Math.Max(0, status.AvailableBytes)) / layout.Code.Width * layout.Code.Data;
+        }
+    }
+
+    /// <summary>The current state of the disks, with the latest counts. Performs no I/O.</summary>
+    public PoolStatus Status => Census.Status;
+
+    public PoolAdministration Admin { get; }
+
+    public PoolContext Context { get; }
+
+    public DamageReports Damage { get; }
+
+    public BlobRepairer Repairer { get; }
+
+    public DiskSupervisor Supervisor { get; }
+
+    public PoolCensus Census { get; }
+
+    /// <summary>Opens the pool, and records new disks and the configured code in the metadata.</summary>
+    /// <param name="disks">Disposed with the pool, but not if this method throws.</param>
+    /// <param name="hasLegacyBlobs">True if the metadata references blobs of the local backend.</param>
+    /// <exception cref="PoolChangeException">A node outside a cluster has too few disks for a newly configured code.</exception>
+    public static async ValueTask<PoolObjectStorage> OpenAsync(
+        IDiskSet disks, IPoolCatalog catalog, PoolOptions options, bool hasLegacyBlobs, TimeProvider time, ILogger logger, CancellationToken cancellationToken)
+    {
+        var context = new PoolContext(disks, catalog, options, time, logger);
+        await context.UpdateAsync(map => Configure(DiskRegistration.Apply(Initialize(map), disks)), cancellationToken);
+        var pool = new PoolObjectStorage(context);
+        pool.Supervisor.Observe();
+        return pool;
+
+        PoolMap Initialize(PoolMap map) => map.Epoch == 0 ? map.NextEpoch() with { PrefersReplicas = hasLegacyBlobs && disks.Nodes.Length > 1 } : map;
+
+        PoolMap Configure(PoolMap map)
+        {
+            if (options.Code is not { } code || map.Code == code.ToString())
+            {
+                return map;
+            }
+
+            var configured = map.NextEpoch() with { Code = code.ToString() };
+            return disks.Nodes is [""] && new PoolLayout(configured, disks.Disks, disks.Nodes).Code != code
+                ? throw new PoolChangeException($"storage.code {code} needs {code.Width} disks, but only {map.Disks.Count(entry => entry.IsMember)} are in use.")
+                : configured;
+        }
+    }
+
+    /// <summary>Registers new disks and recounts the repair queue.</summary>
+    public async ValueTask<PoolStatus> RefreshStatusAsync(CancellationToken cancellationToken)
+    {
+        const int MaxRecountedBlobs = 100_000;
+        await Context.RefreshAsync(cancellationToken);
+        Supervisor.Observe();
+        if (!Context.Options.IsReadOnly)
+        {
+            await Damage.FlushAsync(cancellationToken);
+        }
+
+        if (Status.Queued.Blobs <= MaxRecountedBlobs)
+        {
+            await Census.CountQueueAsync(cancellationToken);
+        }
+
+        return Status;
+    }
+
+    public ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
+        => new Shard(address.Id, "", 0).Blob == address.Id
+            ? _writer.WriteAsync(address.Id, content, length, cancellationToken)
+            : throw new ArgumentException($"The node number in blob ID {address.Id} is too high for a pool.", nameof(address));
+
+    public ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        ArgumentOutOfRangeException.ThrowIfNegative(length);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(length, blob.Length - offset);
+        cancellationToken.ThrowIfCancellationRequested();
+        return _reader.OpenAsync(blob, offset, length, cancellationToken);
+    }
+
+    public async ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
+    {
+        await using var content = await OpenAsync(source, offset, length, cancellationToken) ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
+        return await WriteAsync(address, content, length, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>The shards on offline disks are recorded in the metadata and deleted when those disks return.</remarks>
+    public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var layout = Context.Layout;
+        if (blob.Backend != Name && !layout.SilentNodes.IsEmpty)
+        {
+            throw new StorageUnavailableException($"Blob {blob.Id} may be on a node that is offline: {string.Join(", ", layout.SilentNodes)}.");
+        }
+
+        var results = await Task.WhenAll(layout.PlacementOf(blob).ListShards(blob.Id, blob.Length).Select(place => TryDeleteAsync(place.Disk, place.Shard)));
+        ImmutableArray<ShardRelease> deferred = [.. results.OfType<ShardRelease>()];
+        if (!deferred.IsEmpty)
+        {
+            await Context.Catalog.AddReleasesAsync(deferred, cancellationToken);
+        }
+
+        async Task<ShardRelease?> TryDeleteAsync(DiskId id, Shard shard)
+        {
+            try
+            {
+                if (layout.Find(id) is { Status.IsOnline: true } disk)
+                {
+                    await disk.DeleteAsync(shard, cancellationToken);
+                    return null;
+                }
+            }
+            catch (IOException)
+            {
+                // The disk's node retries.
+            }
+
+            return layout.MayBeReadable(id) ? new ShardRelease(id, shard, Context.Time.GetUtcNow()) : null;
+        }
+    }
+
+    public IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken) => PoolListing.ListAsync(Context, cancellationToken);
+
+    /// <inheritdoc/>
+    /// <remarks>Succeeds while enough disks are online to read blobs. <see cref="Status"/> reports lesser problems.</remarks>
+    public ValueTask CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        var layout = Context.Layout;
+        var online = layout.Disks.Count(disk => disk.Status.IsOnline);
+        return online >= layout.Code.Data
+            ? ValueTask.CompletedTask
+            : ValueTask.FromException(new StorageUnavailableException($"Only {online} disks are online, but the code {layout.Code} needs {layout.Code.Data} to read objects."));
+    }
+
+    /// <summary>Returns true if one of this node's disks should, or may, hold a shard of the blob.</summary>
+    public bool HasLocalShard(StoredBlob blob) => Context.Layout is var layout && layout.PlacementOf(blob).Slots.Any(slot => layout.Find(slot.Disk) is ILocalDisk);
+
+    /// <summary>Verifies a blob's shards on this node's online disks, including parity, and queues a repair if any are corrupt or missing.</summary>
+    /// <returns>The number of bytes read and of damaged shards.</returns>
+    public async ValueTask<(long Bytes, int Damaged)> ScrubAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        var (layout, bytes, damaged) = (Context.Layout, 0L, 0);
+        foreach (var (id, shard) in layout.PlacementOf(blob).ListShards(blob.Id, blob.Length))
+        {
+            if (layout.Find(id) is ILocalDisk { Status.IsOnline: true } disk && await BlobRepairer.TryVerifyAsync(disk, shard, cancellationToken) is { } state)
+            {
+                // A blob of the local backend need not be on every disk.
+                var isDamaged = state == ShardState.Corrupt || (state == ShardState.Missing && blob.Backend == Name);
+                bytes += state == ShardState.Missing ? 0 : shard.Length;
+                damaged += isDamaged && await Damage.RecordAsync(id, shard, cancellationToken) ? 1 : 0;
+            }
+        }
+
+        return (bytes, damaged);
+    }
+
+    public ValueTask DisposeAsync() => Context.DiskSet.DisposeAsync();
+}

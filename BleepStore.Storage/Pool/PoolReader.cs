@@ -1,0 +1,108 @@
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Reads blobs. A blob can move after a request has read its locator, so a read that fails looks up the current locator and continues from there.
+/// </summary>
+internal sealed class PoolReader(PoolContext pool, DamageReports damage)
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
+
+    public async ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
+    {
+        var (content, current) = await OpenCurrentAsync(blob, offset, length, cancellationToken);
+        return content is null ? null : new ResumingStream(this, current, content, offset, offset + length);
+    }
+
+    private async ValueTask<(Stream? Content, StoredBlob Blob)> OpenCurrentAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
+    {
+        var started = pool.Time.GetTimestamp();
+        while (true)
+        {
+            IOException? failure = null;
+            try
+            {
+                if (await OpenPlacementAsync(blob, offset, length, cancellationToken) is { } content)
+                {
+                    return (content, blob);
+                }
+            }
+            catch (IOException e) when (e is BlobCorruptException or StorageUnavailableException)
+            {
+                failure = e;
+            }
+
+            if (await FindMovedAsync(blob, cancellationToken) is { } moved)
+            {
+                blob = moved;
+            }
+            else if (failure is StorageUnavailableException && pool.Time.GetElapsedTime(started) < pool.RetryTimeout)
+            {
+                await Task.Delay(RetryInterval, pool.Time, cancellationToken);
+            }
+            else
+            {
+                return failure is null ? (null, blob) : throw failure;
+            }
+        }
+    }
+
+    private async ValueTask<Stream?> OpenPlacementAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
+    {
+        var layout = pool.Layout;
+        var placement = layout.PlacementOf(blob);
+        var content = await ShardReader.OpenAsync(
+            blob.Id, blob.Length, placement, layout.Find, offset, length, index => damage.Add(placement.Slots[index].Disk, placement.ShardAt(index, blob.Id, blob.Length)), pool.Time, cancellationToken);
+        return content is null && blob.Backend != Placement.BackendName && !layout.SilentNodes.IsEmpty
+            ? throw new StorageUnavailableException($"Blob {blob.Id} may be on a node that is offline: {string.Join(", ", layout.SilentNodes)}.")
+            : content;
+    }
+
+    private async ValueTask<StoredBlob?> FindMovedAsync(StoredBlob blob, CancellationToken cancellationToken)
+        => (await pool.Catalog.FindAsync(blob.Id, cancellationToken)).Blob is { } current && current.Locator != blob.Locator ? current : null;
+
+    private sealed class ResumingStream(PoolReader reader, StoredBlob blob, Stream content, long position, long end) : ReadOnlyStream
+    {
+        private long _resumedAt = -1;
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            while (true)
+            {
+                try
+                {
+                    var read = await content.ReadAsync(buffer, cancellationToken);
+                    position += read;
+                    return read;
+                }
+                catch (IOException e) when (e is BlobCorruptException or StorageUnavailableException && position != _resumedAt)
+                {
+                    _resumedAt = position;
+                    var (resumed, current) = await reader.OpenCurrentAsync(blob, position, end - position, cancellationToken);
+                    if (resumed is null)
+                    {
+                        throw;
+                    }
+
+                    await content.DisposeAsync();
+                    (content, blob) = (resumed, current);
+                }
+            }
+        }
+
+        public override async ValueTask DisposeAsync()
+        {
+            await content.DisposeAsync();
+            await base.DisposeAsync();
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing)
+            {
+                content.Dispose();
+            }
+
+            base.Dispose(disposing);
+        }
+    }
+}

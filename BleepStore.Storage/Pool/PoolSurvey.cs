@@ -1,0 +1,83 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Checks every blob once after the pool map has changed, and queues those that are misplaced. It also gives blobs of the local backend a
+/// placement. Progress is saved in the map, so another node or a later process continues from there.
+/// </summary>
+internal sealed class PoolSurvey(PoolContext pool)
+{
+    public const int PageSize = 512;
+
+    private static readonly TimeSpan CheckpointInterval = TimeSpan.FromSeconds(5);
+
+    private readonly long _createdAt = pool.Time.GetTimestamp();
+
+    /// <summary>Continues the survey until the next checkpoint. Returns true if it made progress.</summary>
+    public async ValueTask<bool> RunStepAsync(CancellationToken cancellationToken)
+    {
+        var (layout, started) = (pool.Layout, pool.Time.GetTimestamp());
+
+        // A node that is still starting would be seen as lacking all its shards.
+        if (layout.Map.IsSurveyed || (!layout.SilentNodes.IsEmpty && pool.Time.GetElapsedTime(_createdAt) < pool.Options.FailAfter && !IsDraining(layout)))
+        {
+            return false;
+        }
+
+        BlobId? cursor = BlobId.TryParse(layout.Map.SurveyCursor, out var saved) ? saved : null;
+        do
+        {
+            (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, PageSize, cancellationToken);
+            await Parallel.ForEachAsync(blobs, BlobRepairer.Concurrency(cancellationToken), (blob, token) => CheckAsync(layout, blob, token));
+        }
+        while (cursor is not null && pool.Time.GetElapsedTime(started) < CheckpointInterval);
+
+        await pool.UpdateAsync(
+            map => map.Epoch != layout.Map.Epoch ? map : map with { SurveyCursor = cursor?.ToString(), SurveyedEpoch = cursor is null ? map.Epoch : map.SurveyedEpoch },
+            cancellationToken);
+        return true;
+    }
+
+    private static bool IsDraining(PoolLayout layout) => layout.Map.Disks.Any(disk => disk.State == DiskState.Draining);
+
+    private async ValueTask CheckAsync(PoolLayout layout, StoredBlob blob, CancellationToken cancellationToken)
+    {
+        var placement = layout.PlacementOf(blob);
+        if (blob.Backend != Placement.BackendName)
+        {
+            placement = await LocateAsync(layout, blob, placement, cancellationToken);
+        }
+        else if (placement.Epoch == 0 || layout.IsSatisfiedBy(placement, blob.Length))
+        {
+            return;
+        }
+
+        // If this fails, the blob was deleted or received a new locator. The metadata checks that locator's epoch.
+        await pool.Catalog.RelocateAsync(blob, layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length).ToString(), [], cancellationToken);
+    }
+
+    /// <summary>Finds the disks that hold a replica of a blob of the local backend. A disk that cannot be asked stays suspect.</summary>
+    private static async ValueTask<Placement> LocateAsync(PoolLayout layout, StoredBlob blob, Placement candidates, CancellationToken cancellationToken)
+    {
+        var slots = await Task.WhenAll(candidates.Slots.Select(async (slot, index) =>
+        {
+            try
+            {
+                if (layout.Find(slot.Disk) is not { Status.IsOnline: true } disk)
+                {
+                    return slot;
+                }
+
+                await using var content = await disk.OpenAsync(candidates.ShardAt(index, blob.Id, blob.Length), 0, 0, cancellationToken);
+                return content is null ? Slot.Missing : slot with { IsSuspect = false };
+            }
+            catch (IOException)
+            {
+                return slot;
+            }
+        }));
+        ImmutableArray<Slot> found = [.. slots.Where(slot => !slot.IsMissing)];
+        return found.IsEmpty ? candidates : candidates with { Slots = [.. found, .. Enumerable.Repeat(Slot.Missing, Math.Max(0, layout.Code.Replicas.Width - found.Length))] };
+    }
+}

@@ -1,0 +1,142 @@
+using Microsoft.Extensions.Logging;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Runs a pool's background tasks. Every node follows the pool map, records damage and deletes surplus shards on its own disks. Only the
+/// maintenance leader repairs blobs, but it is safe for a former leader to continue for a while.
+/// </summary>
+/// <param name="mayDelete">Returns false if the metadata may be outdated or belong to another copy of the store.</param>
+internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLeader, Func<CancellationToken, ValueTask<bool>> mayDelete)
+{
+    // A task that found nothing to do pauses for this multiple of the time that it took, which limits it to 5% of a core.
+    private const int IdleFactor = 20;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Often = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan OfflineCountInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstSurplusScan = TimeSpan.FromHours(1);
+    private static readonly TimeSpan SurplusScanInterval = TimeSpan.FromDays(7);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(10);
+
+    private readonly PoolContext _context = pool.Context;
+    private readonly PoolSurvey _survey = new(pool.Context);
+    private readonly RepairQueue _repairs = new(pool.Context, pool.Repairer);
+    private readonly ShardReleaser _releaser = new(pool.Context, pool.Damage, mayDelete);
+
+    /// <summary>Runs until canceled.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        await Task.Yield();
+        var tasks = new List<Task>
+        {
+            RepeatAsync("disk monitoring", Often, MonitorAsync, cancellationToken),
+            RepeatAsync("repair queue count", Often, Plain(pool.Census.CountQueueAsync), cancellationToken),
+            RepeatAsync("offline blob count", OfflineCountInterval, Plain(pool.Census.CountOfflineAsync), cancellationToken),
+        };
+        if (!_context.Options.IsReadOnly)
+        {
+            tasks.AddRange(
+                RepeatAsync("damage recording", Often, Plain(async token => await pool.Damage.FlushAsync(token)), cancellationToken),
+                RepeatAsync("placement check", Often, AsLeader(_survey.RunStepAsync), cancellationToken),
+                RepeatAsync("repair", Often, AsLeader(token => _repairs.RunPassAsync(isLeader, token)), cancellationToken),
+                RepeatAsync("drain check", Often, AsLeader(Plain(pool.Supervisor.CompleteDrainsAsync)), cancellationToken),
+                RepeatAsync("shard deletion", 2 * Often, _releaser.RunPassAsync, cancellationToken),
+                FindSurplusAsync(cancellationToken));
+        }
+
+        await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Runs each task once, except the slow scans. Returns true if more work may remain.</summary>
+    public async ValueTask<bool> RunOnceAsync(CancellationToken cancellationToken)
+    {
+        var map = _context.Layout.Map;
+        await MonitorAsync(cancellationToken);
+        await pool.Damage.FlushAsync(cancellationToken);
+        var hasProgress = false;
+        if (isLeader())
+        {
+            hasProgress = await _survey.RunStepAsync(cancellationToken) | await _repairs.RunPassAsync(isLeader, cancellationToken);
+            await pool.Supervisor.CompleteDrainsAsync(cancellationToken);
+        }
+
+        hasProgress |= await _releaser.RunPassAsync(cancellationToken);
+        await pool.Census.CountQueueAsync(cancellationToken);
+        return hasProgress || !ReferenceEquals(map, _context.Layout.Map);
+    }
+
+    private static Func<CancellationToken, ValueTask<bool>> Plain(Func<CancellationToken, ValueTask> task) => async token =>
+    {
+        await task(token);
+        return false;
+    };
+
+    private Func<CancellationToken, ValueTask<bool>> AsLeader(Func<CancellationToken, ValueTask<bool>> task) => async token => isLeader() && await task(token);
+
+    private async ValueTask<bool> MonitorAsync(CancellationToken cancellationToken)
+    {
+        pool.Supervisor.Observe();
+        await _context.RefreshAsync(cancellationToken);
+        if (isLeader())
+        {
+            await pool.Supervisor.GiveUpDisksAsync(cancellationToken);
+        }
+
+        return false;
+    }
+
+    private async Task FindSurplusAsync(CancellationToken cancellationToken)
+    {
+        for (var delay = FirstSurplusScan; ;)
+        {
+            await Task.Delay(delay, _context.Time, cancellationToken);
+            try
+            {
+                await _releaser.FindSurplusAsync(cancellationToken);
+                delay = SurplusScanInterval;
+            }
+            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+            {
+                LogFailed(_context.Logger, "scan for surplus shards", e);
+                delay = FirstSurplusScan;
+            }
+        }
+    }
+
+    /// <summary>Repeats a task. It runs again soon if it made progress or if the state of a disk has changed.</summary>
+    private async Task RepeatAsync(string name, TimeSpan interval, Func<CancellationToken, ValueTask<bool>> task, CancellationToken cancellationToken)
+    {
+        var time = _context.Time;
+        long? warnedAt = null;
+        while (true)
+        {
+            var (started, fingerprint, pause) = (time.GetTimestamp(), _context.Layout.Fingerprint, interval);
+            try
+            {
+                pause = await task(cancellationToken) ? TimeSpan.Zero : interval + BackOff(time.GetElapsedTime(started));
+            }
+            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+            {
+                if (warnedAt is not { } last || time.GetElapsedTime(last) >= WarningInterval)
+                {
+                    warnedAt = time.GetTimestamp();
+                    LogFailed(_context.Logger, name, e);
+                }
+            }
+
+            var ended = time.GetTimestamp();
+            do
+            {
+                await Task.Delay(Tick, time, cancellationToken);
+            }
+            while (time.GetElapsedTime(ended) < pause && _context.Layout.Fingerprint == fingerprint);
+        }
+
+        // A task with little to read is slow only when the metadata is, for example during an election. That must not postpone its next run.
+        TimeSpan BackOff(TimeSpan elapsed) => pool.Census.IsCostly ? IdleFactor * elapsed : TimeSpan.Zero;
+    }
+
+    [LoggerMessage(4897, LogLevel.Warning, "Background {Name} failed and will be retried")]
+    private static partial void LogFailed(ILogger logger, string name, Exception exception);
+}

@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>The shards that a repair can write now to bring a blob closer to its wanted placement.</summary>
+/// <param name="Code">The blob's code after the repair.</param>
+/// <param name="Existing">The slots that already hold shards of that code. There may be more or fewer slots than the code has.</param>
+/// <param name="Keepers">By slot, the disk whose shard stays.</param>
+/// <param name="Targets">By slot, the disk to write a shard to.</param>
+internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existing, DiskId[] Keepers, IDisk?[] Targets)
+{
+    public bool HasWrites => Targets.Any(disk => disk is not null);
+
+    /// <summary>True if every slot has a keeper or a target.</summary>
+    public bool IsComplete => Targets.Select((disk, index) => disk is not null || (index < Keepers.Length && !Keepers[index].IsNone)).All(isFilled => isFilled);
+
+    /// <summary>Plans a conversion to the wanted code if all its shards can be placed, and otherwise a repair within the blob's own code.</summary>
+    public static RepairPlan Create(PoolLayout layout, Placement placement, long length)
+    {
+        if (layout.Accepts(placement.Code, length))
+        {
+            return For(placement.Code);
+        }
+
+        var conversion = For(layout.Code.For(length));
+        return conversion.IsComplete || conversion.Code.Data == placement.DataShards ? conversion : For(placement.DataShards == 1 ? layout.Code.Replicas : placement.Code);
+
+        RepairPlan For(ErasureCode code)
+        {
+            var existing = code.Data != placement.DataShards ? [] : code.Data == 1 ? SortReplicas(layout, code, placement.Slots) : placement.Slots;
+            var keepers = layout.FindKeepers(code, [.. existing.Take(code.Width)]);
+            return new RepairPlan(code, existing, keepers, layout.ChooseTargets(code, keepers, Math.Max(1, code.ShardLength(length))));
+        }
+    }
+
+    /// <summary>
+    /// Returns the slots after the repair. An old shard is dropped only if a new one took its slot, or if it is surplus and every remaining shard
+    /// is known to be intact.
+    /// </summary>
+    /// <param name="written">The new shards by slot. Empty if none were written.</param>
+    /// <param name="areKeepersIntact">True if the keepers have just been verified.</param>
+    public ImmutableArray<Slot> Merge(ImmutableArray<Slot> written, bool areKeepersIntact)
+    {
+        var slots = Enumerable.Range(0, Code.Width).Select(index => IsWritten(index) ? written[index] : Existing.ElementAtOrDefault(index) is { IsMissing: false } old ? old : Slot.Missing).ToList();
+        var isComplete = Enumerable.Range(0, Code.Width).All(index => IsWritten(index) || (areKeepersIntact && !Keepers.ElementAtOrDefault(index).IsNone));
+        if (!isComplete && Existing.Skip(Code.Width).Any(slot => !slot.IsMissing))
+        {
+            slots.AddRange(Existing.Skip(Code.Width));
+        }
+
+        // A new replica may be on the same disk as an old one in another slot. The disk must not count twice.
+        for (var index = 0; index < slots.Count && Code.Data == 1; index++)
+        {
+            slots[index] = !IsWritten(index) && written.Any(slot => slot.Disk == slots[index].Disk) ? Slot.Missing : slots[index];
+        }
+
+        return [.. slots];
+
+        bool IsWritten(int index) => index < written.Length && !written[index].IsMissing;
+    }
+
+    // Replicas are interchangeable, so the ones that can stay take the first slots.
+    private static ImmutableArray<Slot> SortReplicas(PoolLayout layout, ErasureCode code, ImmutableArray<Slot> slots)
+    {
+        ImmutableArray<Slot> present = [.. slots.Where(slot => !slot.IsMissing).OrderBy(slot => !layout.IsOnline(slot.Disk))];
+        var keepers = layout.FindKeepers(code, present);
+        return [.. present.Index().OrderBy(slot => keepers[slot.Index].IsNone).ThenBy(slot => slot.Item.IsConfirmed).Select(slot => slot.Item)];
+    }
+}

@@ -1,0 +1,115 @@
+using System.Collections.Concurrent;
+
+namespace BleepStore.Storage.Pool;
+
+/// <summary>
+/// Deletes shards on this node's disks that their blobs no longer need. A queued release is only a request: the shard is deleted after the
+/// current metadata has confirmed that it is surplus.
+/// </summary>
+/// <param name="mayDelete">Returns false if the metadata may be outdated or belong to another copy of the store.</param>
+internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func<CancellationToken, ValueTask<bool>> mayDelete)
+{
+    private const int PageSize = 128;
+
+    private IEnumerable<ILocalDisk> OnlineDisks => pool.Layout.Disks.OfType<ILocalDisk>().Where(disk => disk.Status.IsOnline);
+
+    /// <summary>Processes the releases that are due. Returns true if any were completed.</summary>
+    public async ValueTask<bool> RunPassAsync(CancellationToken cancellationToken)
+    {
+        var hasProgress = false;
+        foreach (var disk in OnlineDisks)
+        {
+            for (Shard? after = null; await pool.Catalog.ListReleasesAsync(disk.Id, after, PageSize, cancellationToken) is { IsEmpty: false } page; after = page[^1].Shard)
+            {
+                var due = page.RemoveAll(release => pool.Options.ReleaseDelay > TimeSpan.Zero && pool.Time.GetUtcNow() - release.Time < pool.Options.ReleaseDelay);
+                if (due.IsEmpty || !disk.Status.IsOnline || !await mayDelete(cancellationToken))
+                {
+                    continue;
+                }
+
+                var done = new ConcurrentBag<ShardRelease>();
+                await Parallel.ForEachAsync(due, BlobRepairer.Concurrency(cancellationToken), async (release, token) =>
+                {
+                    if (await TryReleaseAsync(disk, release.Shard, token))
+                    {
+                        done.Add(release);
+                    }
+                });
+                if (!done.IsEmpty)
+                {
+                    await pool.Catalog.RemoveReleasesAsync([.. done], cancellationToken);
+                    hasProgress = true;
+                }
+            }
+        }
+
+        return hasProgress;
+    }
+
+    /// <summary>Queues releases for shards that an interrupted repair or a late write left behind. Lists all shards on this node.</summary>
+    public async ValueTask FindSurplusAsync(CancellationToken cancellationToken)
+    {
+        foreach (var disk in OnlineDisks)
+        {
+            await Parallel.ForEachAsync(disk.ListAsync(cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (shard, token) =>
+            {
+                // Shards of blobs that the metadata does not know are left to the scan for unreferenced blobs, which quarantines them.
+                if ((await pool.Catalog.FindAsync(shard.Blob, token)).Blob is { Backend: Placement.BackendName } blob
+                    && pool.Layout.PlacementOf(blob) is var placement && placement.IndexOf(disk.Id, shard) < 0 && await IsIntactAsync(blob, placement, token))
+                {
+                    await pool.Catalog.AddReleasesAsync([new ShardRelease(disk.Id, shard, pool.Time.GetUtcNow())], token);
+                }
+            });
+        }
+    }
+
+    private async ValueTask<bool> IsIntactAsync(StoredBlob blob, Placement placement, CancellationToken cancellationToken)
+    {
+        var (verified, unreachable) = await BlobRepairer.VerifyAsync(pool.Layout, blob, placement, static _ => true, cancellationToken);
+        foreach (var (index, slot) in verified.Slots.Index().Where(slot => slot.Item.IsSuspect))
+        {
+            damage.Add(slot.Disk, placement.ShardAt(index, blob.Id, blob.Length));
+        }
+
+        return unreachable.Count == 0 && verified.Slots.All(slot => slot.IsConfirmed);
+    }
+
+    /// <summary>Returns false if the release must be tried again later.</summary>
+    private async ValueTask<bool> TryReleaseAsync(ILocalDisk disk, Shard shard, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var held = await disk.LockAsync(shard.Id, cancellationToken);
+            var entry = await pool.Catalog.FindAsync(shard.Blob, cancellationToken);
+            if (entry.Blob is { } blob)
+            {
+                var layout = pool.Layout;
+                var placement = layout.PlacementOf(blob);
+                if (placement.IndexOf(disk.Id, shard) >= 0)
+                {
+                    return true;
+                }
+
+                // A repair may have written this shard and be about to commit it. Raising the revision makes that commit fail, and the lock
+                // makes any later repair write the shard again after it has been deleted.
+                var fenced = layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length);
+                if (fenced.Epoch == 0 || !await pool.Catalog.RelocateAsync(blob, fenced.ToString(), [], cancellationToken))
+                {
+                    return false;
+                }
+            }
+            else if (entry.IsOwned)
+            {
+                // The blob was deleted, but a request may still be reading it.
+                return false;
+            }
+
+            await disk.DeleteAsync(shard, cancellationToken);
+            return true;
+        }
+        catch (IOException e) when (e is StorageUnavailableException or BlobCorruptException)
+        {
+            return false;
+        }
+    }
+}
