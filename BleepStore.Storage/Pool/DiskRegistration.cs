@@ -18,7 +18,7 @@ internal static class DiskRegistration
             }
 
             // Another node's view of a disk may be outdated, so only the disk's own node changes an existing entry.
-            reported = reported with { State = known.IsGone || known.State == DiskState.Failed ? DiskState.Active : known.State };
+            reported = reported with { State = known.IsGone ? DiskState.Active : known.State };
             if (disk is ILocalDisk && reported != known)
             {
                 updated = updated.With(reported);

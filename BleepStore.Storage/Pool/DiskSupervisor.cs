@@ -33,10 +33,15 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         }
     }
 
-    /// <summary>Starts the rebuild of the disks that are not expected to return soon.</summary>
-    public async ValueTask GiveUpDisksAsync(CancellationToken cancellationToken)
+    /// <summary>Starts the rebuild of the disks that are not expected to return soon, and puts failed disks that have returned back into use.</summary>
+    public async ValueTask UpdateStatesAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
+        foreach (var entry in layout.Map.Disks.Where(entry => entry.State == DiskState.Failed && layout.IsOnline(entry.Id)))
+        {
+            await pool.UpdateAsync(map => map.Find(entry.Id) == entry ? map.With(entry with { State = DiskState.Active }) : map, cancellationToken);
+        }
+
         foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsGone && !layout.Nodes.Contains(entry.Node) && OfflineFor(entry.Id) >= DepartureDelay))
         {
             await ChangeAsync(entry, DiskRegistration.Retire(entry), cancellationToken);

@@ -80,7 +80,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         await _context.RefreshAsync(cancellationToken);
         if (isLeader())
         {
-            await pool.Supervisor.GiveUpDisksAsync(cancellationToken);
+            await pool.Supervisor.UpdateStatesAsync(cancellationToken);
         }
 
         return false;
@@ -109,12 +109,18 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
     {
         var time = _context.Time;
         long? warnedAt = null;
+        var previous = TimeSpan.Zero;
         while (true)
         {
             var (started, fingerprint, pause) = (time.GetTimestamp(), _context.Layout.Fingerprint, interval);
             try
             {
-                pause = await task(cancellationToken) ? TimeSpan.Zero : interval + BackOff(time.GetElapsedTime(started));
+                var hasProgress = await task(cancellationToken);
+
+                // Use the shorter of the last two runs, so that one stall of the metadata does not postpone the task.
+                var elapsed = time.GetElapsedTime(started);
+                pause = hasProgress ? TimeSpan.Zero : interval + (IdleFactor * (elapsed < previous ? elapsed : previous));
+                previous = hasProgress ? TimeSpan.Zero : elapsed;
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
@@ -132,9 +138,6 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
             }
             while (time.GetElapsedTime(ended) < pause && _context.Layout.Fingerprint == fingerprint);
         }
-
-        // A task with little to read is slow only when the metadata is, for example during an election. That must not postpone its next run.
-        TimeSpan BackOff(TimeSpan elapsed) => pool.Census.IsCostly ? IdleFactor * elapsed : TimeSpan.Zero;
     }
 
     [LoggerMessage(4897, LogLevel.Warning, "Background {Name} failed and will be retried")]
