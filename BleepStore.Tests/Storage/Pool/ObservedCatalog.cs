@@ -1,0 +1,56 @@
+using System.Collections.Immutable;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Tests.Storage.Pool;
+
+/// <summary>Counts the rows that a pool reads from its catalog, and lets a test run code between a repair's writes and its commit.</summary>
+internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
+{
+    private Func<Task>? _beforeRelocation;
+    private long _rowsRead;
+
+    public long RowsRead => Interlocked.Read(ref _rowsRead);
+
+    /// <summary>Runs an action once, before the next relocation is committed.</summary>
+    public void BeforeRelocation(Func<Task> action) => _beforeRelocation = action;
+
+    public ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken) => inner.ReadMapAsync(cancellationToken);
+
+    public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken) => inner.UpdateMapAsync(expected, value, epoch, cancellationToken);
+
+    public ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
+    {
+        Interlocked.Increment(ref _rowsRead);
+        return inner.FindAsync(blob, cancellationToken);
+    }
+
+    public async ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
+    {
+        var page = await inner.ListBlobsAsync(after, limit, cancellationToken);
+        Interlocked.Add(ref _rowsRead, page.Blobs.Length);
+        return page;
+    }
+
+    public async ValueTask<bool> RelocateAsync(StoredBlob expected, string locator, ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)
+    {
+        await (Interlocked.Exchange(ref _beforeRelocation, null)?.Invoke() ?? Task.CompletedTask);
+        return await inner.RelocateAsync(expected, locator, releases, cancellationToken);
+    }
+
+    public async ValueTask<ImmutableArray<StoredBlob>> ListRepairsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
+    {
+        var page = await inner.ListRepairsAsync(after, limit, cancellationToken);
+        Interlocked.Add(ref _rowsRead, page.Length);
+        return page;
+    }
+
+    public ValueTask ForgetRepairAsync(BlobId blob, CancellationToken cancellationToken) => inner.ForgetRepairAsync(blob, cancellationToken);
+
+    public ValueTask AddReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken) => inner.AddReleasesAsync(releases, cancellationToken);
+
+    public ValueTask<ImmutableArray<ShardRelease>> ListReleasesAsync(DiskId disk, Shard? after, int limit, CancellationToken cancellationToken)
+        => inner.ListReleasesAsync(disk, after, limit, cancellationToken);
+
+    public ValueTask RemoveReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken) => inner.RemoveReleasesAsync(releases, cancellationToken);
+}
