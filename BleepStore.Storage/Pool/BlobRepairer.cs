@@ -54,6 +54,25 @@ internal sealed class BlobRepairer(PoolContext pool)
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
     }
 
+    /// <summary>Moves one shard of a blob that needs no repair. Returns true if it has moved.</summary>
+    public async ValueTask<bool> MoveAsync(BlobId id, Eviction eviction, CancellationToken cancellationToken)
+    {
+        var layout = pool.Layout;
+        if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
+        {
+            return false;
+        }
+
+        var before = layout.PlacementOf(blob);
+        if (!layout.IsSatisfiedBy(before, blob.Length) || RepairPlan.Create(layout, before, blob.Length, eviction) is not { HasWrites: true } plan)
+        {
+            return false;
+        }
+
+        var (after, _) = await RebuildAsync(layout, blob, before, plan, areKeepersIntact: false, cancellationToken);
+        return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused: null, cancellationToken) && after.Slots.All(slot => slot.Disk != eviction.Source);
+    }
+
     /// <summary>Reads the selected shards and updates their slots. Also returns the disks whose selected shards could not be checked.</summary>
     public static async ValueTask<(Placement Placement, HashSet<DiskId> Unreachable)> VerifyAsync(
         PoolLayout layout, StoredBlob blob, Placement placement, Func<Slot, bool> isSelected, CancellationToken cancellationToken)

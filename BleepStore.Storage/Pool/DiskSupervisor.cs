@@ -73,7 +73,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         }
 
         // After the survey, every blob with a shard on a draining disk is in the queue.
-        var needed = await RepairQueue.ListAsync(pool.Catalog, cancellationToken)
+        var needed = await pool.ListRepairsAsync(cancellationToken)
             .SelectMany(blob => layout.PlacementOf(blob).Slots.Select(slot => slot.Disk)).ToHashSetAsync(cancellationToken: cancellationToken);
         foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsMember))
         {

@@ -43,7 +43,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     public async ValueTask CountQueueAsync(CancellationToken cancellationToken)
     {
         var (layout, counts) = (pool.Layout, new Counts());
-        await foreach (var blob in RepairQueue.ListAsync(pool.Catalog, cancellationToken))
+        await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
         {
             counts = counts.Add(layout, blob);
         }
@@ -55,19 +55,17 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     public async ValueTask CountOfflineAsync(CancellationToken cancellationToken)
     {
         var (layout, counts) = (pool.Layout, new Counts());
-        BlobId? cursor = null;
-        while (layout.Map.Disks.Any(entry => entry.State == DiskState.Active && supervisor.OfflineFor(entry.Id) >= FullCountDelay))
+        if (IsLongOutage())
         {
-            (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, PoolSurvey.PageSize, cancellationToken);
-            counts = blobs.Where(blob => layout.PlacementOf(blob).Epoch != 0).Aggregate(counts, (sum, blob) => sum.Add(layout, blob));
-            if (cursor is null)
+            await foreach (var blob in pool.ListBlobsAsync(cancellationToken).TakeWhile(_ => IsLongOutage()))
             {
-                _onOfflineDisks = counts;
-                return;
+                counts = layout.PlacementOf(blob).Epoch == 0 ? counts : counts.Add(layout, blob);
             }
         }
 
-        _onOfflineDisks = null;
+        _onOfflineDisks = IsLongOutage() ? counts : null;
+
+        bool IsLongOutage() => layout.Map.Disks.Any(entry => entry.State == DiskState.Active && supervisor.OfflineFor(entry.Id) >= FullCountDelay);
     }
 
     private static BlobTally Sum(BlobTally first, BlobTally? second) => new(first.Blobs + (second?.Blobs ?? 0), first.Bytes + (second?.Bytes ?? 0));

@@ -8,8 +8,6 @@ namespace BleepStore.Storage.Pool;
 /// </summary>
 internal sealed class PoolSurvey(PoolContext pool)
 {
-    public const int PageSize = 512;
-
     private static readonly TimeSpan CheckpointInterval = TimeSpan.FromSeconds(5);
 
     private readonly long _createdAt = pool.Time.GetTimestamp();
@@ -28,7 +26,7 @@ internal sealed class PoolSurvey(PoolContext pool)
         BlobId? cursor = BlobId.TryParse(layout.Map.SurveyCursor, out var saved) ? saved : null;
         do
         {
-            (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, PageSize, cancellationToken);
+            (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, BlobScans.PageSize, cancellationToken);
             await Parallel.ForEachAsync(blobs, BlobRepairer.Concurrency(cancellationToken), (blob, token) => CheckAsync(layout, blob, token));
         }
         while (cursor is not null && pool.Time.GetElapsedTime(started) < CheckpointInterval);

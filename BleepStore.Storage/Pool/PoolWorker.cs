@@ -14,7 +14,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Often = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan OfflineCountInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SlowInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstSurplusScan = TimeSpan.FromHours(1);
     private static readonly TimeSpan SurplusScanInterval = TimeSpan.FromDays(7);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(10);
@@ -22,6 +22,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
     private readonly PoolContext _context = pool.Context;
     private readonly PoolSurvey _survey = new(pool.Context);
     private readonly RepairQueue _repairs = new(pool.Context, pool.Repairer);
+    private readonly Rebalancer _rebalancer = new(pool.Context, pool.Repairer);
     private readonly ShardReleaser _releaser = new(pool.Context, pool.Damage, mayDelete);
 
     /// <summary>Runs until canceled.</summary>
@@ -32,7 +33,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         {
             RepeatAsync("disk monitoring", Often, MonitorAsync, cancellationToken),
             RepeatAsync("repair queue count", Often, Plain(pool.Census.CountQueueAsync), cancellationToken),
-            RepeatAsync("offline blob count", OfflineCountInterval, Plain(pool.Census.CountOfflineAsync), cancellationToken),
+            RepeatAsync("offline blob count", SlowInterval, Plain(pool.Census.CountOfflineAsync), cancellationToken),
         };
         if (!_context.Options.IsReadOnly)
         {
@@ -40,6 +41,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
                 RepeatAsync("damage recording", Often, Plain(async token => await pool.Damage.FlushAsync(token)), cancellationToken),
                 RepeatAsync("placement check", Often, AsLeader(_survey.RunStepAsync), cancellationToken),
                 RepeatAsync("repair", Often, AsLeader(token => _repairs.RunPassAsync(isLeader, token)), cancellationToken),
+                RepeatAsync("rebalancing", SlowInterval, AsLeader(RebalanceAsync), cancellationToken),
                 RepeatAsync("drain check", Often, AsLeader(Plain(pool.Supervisor.CompleteDrainsAsync)), cancellationToken),
                 RepeatAsync("shard deletion", 2 * Often, _releaser.RunPassAsync, cancellationToken),
                 FindSurplusAsync(cancellationToken));
@@ -58,6 +60,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         if (isLeader())
         {
             hasProgress = await _survey.RunStepAsync(cancellationToken) | await _repairs.RunPassAsync(isLeader, cancellationToken);
+            hasProgress |= await RebalanceAsync(cancellationToken);
             await pool.Supervisor.CompleteDrainsAsync(cancellationToken);
         }
 
@@ -85,6 +88,8 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
 
         return false;
     }
+
+    private ValueTask<bool> RebalanceAsync(CancellationToken cancellationToken) => _rebalancer.RunPassAsync(isLeader, cancellationToken);
 
     private async Task FindSurplusAsync(CancellationToken cancellationToken)
     {

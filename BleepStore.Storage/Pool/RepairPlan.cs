@@ -2,6 +2,10 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Storage.Pool;
 
+/// <summary>A request to move a blob's shard off a disk that could keep it.</summary>
+/// <param name="Excluded">The disks that must not receive the shard, including <paramref name="Source"/>.</param>
+internal sealed record Eviction(DiskId Source, HashSet<DiskId> Excluded);
+
 /// <summary>The shards that a repair can write now to bring a blob closer to its wanted placement.</summary>
 /// <param name="Code">The blob's code after the repair.</param>
 /// <param name="Existing">The slots that already hold shards of that code. There may be more or fewer slots than the code has.</param>
@@ -31,6 +35,13 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
             var keepers = layout.FindKeepers(code, [.. existing.Take(code.Width)]);
             return new RepairPlan(code, existing, keepers, layout.ChooseTargets(code, keepers, Math.Max(1, code.ShardLength(length))));
         }
+    }
+
+    /// <summary>Plans to move one shard of a blob that needs no repair.</summary>
+    public static RepairPlan Create(PoolLayout layout, Placement placement, long length, Eviction eviction)
+    {
+        DiskId[] keepers = [.. placement.Slots.Select(slot => slot.Disk == eviction.Source ? default : slot.Disk)];
+        return new RepairPlan(placement.Code, placement.Slots, keepers, layout.ChooseTargets(placement.Code, keepers, placement.Code.ShardLength(length), eviction.Excluded));
     }
 
     /// <summary>

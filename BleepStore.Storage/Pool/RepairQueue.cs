@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool;
@@ -7,7 +6,6 @@ namespace BleepStore.Storage.Pool;
 /// <summary>Works through the repair queue, starting with the blobs that can lose the fewest shards. The cost depends only on the queue's length.</summary>
 internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repairer)
 {
-    private const int PageSize = 512;
     private const int MaxRememberedFailures = 100_000;
 
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(2);
@@ -18,17 +16,6 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
 
     private readonly ConcurrentDictionary<BlobId, (long At, TimeSpan Delay)> _failures = new();
     private int _fingerprint;
-
-    public static async IAsyncEnumerable<StoredBlob> ListAsync(IPoolCatalog catalog, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        for (BlobId? after = null; await catalog.ListRepairsAsync(after, PageSize, cancellationToken) is { IsEmpty: false } page; after = page[^1].Id)
-        {
-            foreach (var blob in page)
-            {
-                yield return blob;
-            }
-        }
-    }
 
     /// <summary>Runs one pass. Returns true if it changed anything.</summary>
     /// <param name="mayContinue">Returns false once this node should stop.</param>
@@ -41,14 +28,14 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
             _failures.Clear();
         }
 
-        var priorities = await ListAsync(pool.Catalog, cancellationToken).Select(PriorityOf).Distinct().Order().ToListAsync(cancellationToken);
+        var priorities = await pool.ListRepairsAsync(cancellationToken).Select(PriorityOf).Distinct().Order().ToListAsync(cancellationToken);
         var maxDuration = MaxPassDuration + (10 * pool.Time.GetElapsedTime(started));
         var repaired = 0;
         foreach (var priority in priorities.OfType<int>())
         {
-            var due = ListAsync(pool.Catalog, cancellationToken).Where(blob => PriorityOf(blob) == priority)
+            var due = pool.ListRepairsAsync(cancellationToken).Where(blob => PriorityOf(blob) == priority)
                 .TakeWhile(_ => mayContinue() && pool.Layout.Fingerprint == _fingerprint && pool.Time.GetElapsedTime(started) < maxDuration);
-            await Parallel.ForEachAsync(ThrottleAsync(due, cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
+            await Parallel.ForEachAsync(pool.ThrottleAsync(due, cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
             {
                 if (await TryRepairAsync(blob.Id, token))
                 {
@@ -69,23 +56,6 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
             var placement = layout.PlacementOf(blob);
             var isWaiting = _failures.TryGetValue(blob.Id, out var failure) && pool.Time.GetElapsedTime(failure.At) < failure.Delay;
             return isWaiting || !BlobRepairer.CanImprove(layout, placement, blob.Length) ? null : Math.Max(0, layout.MarginOf(placement));
-        }
-    }
-
-    private async IAsyncEnumerable<StoredBlob> ThrottleAsync(IAsyncEnumerable<StoredBlob> blobs, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var (started, bytes) = (pool.Time.GetTimestamp(), 0.0);
-        await foreach (var blob in blobs.WithCancellation(cancellationToken))
-        {
-            // Up to one second's worth of data may start at once.
-            if (pool.Options.RepairBytesPerSecond > 0
-                && TimeSpan.FromSeconds((bytes / pool.Options.RepairBytesPerSecond) - 1) - pool.Time.GetElapsedTime(started) is { Ticks: > 0 } ahead)
-            {
-                await Task.Delay(ahead < MaxPassDuration ? ahead : MaxPassDuration, pool.Time, cancellationToken);
-            }
-
-            bytes += blob.Length;
-            yield return blob;
         }
     }
 

@@ -91,6 +91,21 @@ public sealed class PoolChangeTests : PoolTest
     }
 
     [Fact]
+    public async Task Full_disks_pass_shards_to_a_new_disk()
+    {
+        const int Capacity = 100 * Small;
+        await StartAsync("...", "1+2");
+        await FillAsync(95, large: Small);
+        AddDisk();
+        Disks.ForEach(disk => disk.Status = disk.Status with { TotalBytes = Capacity, AvailableBytes = Capacity - (disk.Shards.Count() * Small) });
+
+        await SettleAsync();
+
+        Disks.ShouldAllBe(disk => disk.Shards.Count() >= 65 && disk.Shards.Count() <= 80);
+        await ShouldBeFullyRedundantAsync("1+2");
+    }
+
+    [Fact]
     public async Task Removing_a_node_first_repairs_the_replicas_that_stay()
     {
         await StartAsync("ab");

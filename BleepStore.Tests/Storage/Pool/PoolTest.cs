@@ -71,12 +71,12 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
 
     private protected BlobId NextId() => new(node: 0, boot: 1, ++_lastId);
 
-    private protected static byte[] ContentOf(StoredBlob blob) => TestData.Make(blob.Length, (long)blob.Id.Sequence);
+    private protected static byte[] ContentOf(StoredBlob blob) => TestBytes.Make(blob.Length, (long)blob.Id.Sequence);
 
     private protected async Task<StoredBlob> WriteAsync(int length)
     {
         var id = NextId();
-        using var content = new MemoryStream(TestData.Make(length, (long)id.Sequence));
+        using var content = new MemoryStream(TestBytes.Make(length, (long)id.Sequence));
         return await Pool.WriteAsync(new BlobAddress("", "", id), content, length, Cancellation);
     }
 
