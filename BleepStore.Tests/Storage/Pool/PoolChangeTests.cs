@@ -97,11 +97,11 @@ public sealed class PoolChangeTests : PoolTest
         await StartAsync("...", "1+2");
         await FillAsync(95, large: Small);
         AddDisk();
-        Disks.ForEach(disk => disk.Status = disk.Status with { TotalBytes = Capacity, AvailableBytes = Capacity - (disk.Shards.Count() * Small) });
+        Disks.ForEach(disk => disk.Status = disk.Status with { TotalBytes = Capacity, AvailableBytes = Capacity - (disk.Shards.Count * Small) });
 
         await SettleAsync();
 
-        Disks.ShouldAllBe(disk => disk.Shards.Count() >= 65 && disk.Shards.Count() <= 80);
+        Disks.ShouldAllBe(disk => disk.Shards.Count >= 65 && disk.Shards.Count <= 80);
         await ShouldBeFullyRedundantAsync("1+2");
     }
 
@@ -133,7 +133,7 @@ public sealed class PoolChangeTests : PoolTest
         await SettleAsync();
 
         (await Pool.Admin.DrainNodeAsync("c", Cancellation)).ShouldBeFalse();
-        Disks[2].Shards.Count().ShouldBe(2);
+        Disks[2].Shards.Count.ShouldBe(2);
     }
 
     [Fact]
@@ -207,7 +207,7 @@ public sealed class PoolChangeTests : PoolTest
         await Pool.Repairer.RepairAsync(blob.Id, Cancellation);
         await SettleAsync();
 
-        Disks.ShouldAllBe(disk => !disk.Shards.Any());
+        Disks.ShouldAllBe(disk => disk.Shards.Count == 0);
     }
 
     [Fact]
@@ -249,7 +249,7 @@ public sealed class PoolChangeTests : PoolTest
         await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
 
         await SettleAsync();
-        Disks[0].Shards.Count().ShouldBe(1);
+        Disks[0].Shards.Count.ShouldBe(1);
         Clock.Advance(TimeSpan.FromHours(1));
         await SettleAsync();
         Disks[0].Shards.ShouldBeEmpty();
@@ -266,7 +266,7 @@ public sealed class PoolChangeTests : PoolTest
         MayDelete = false;
         await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
         await SettleAsync();
-        Disks.ShouldAllBe(disk => disk.Shards.Count() == 1);
+        Disks.ShouldAllBe(disk => disk.Shards.Count == 1);
         await Pool.Admin.ActivateAsync(Disks[0].Id, Cancellation);
         await Pool.Admin.DrainAsync(Disks[3].Id, Cancellation);
     }

@@ -121,7 +121,7 @@ public sealed class PoolRepairTests : PoolTest
         }
 
         Pool.Status.Queued.Blobs.ShouldBe(4);
-        Disks[0].Shards.Count().ShouldBe(4);
+        Disks[0].Shards.Count.ShouldBe(4);
         (await Catalog.ListReleasesAsync(Disks[2].Id, after: null, 100, Cancellation)).Length.ShouldBe(4);
     }
 
@@ -181,7 +181,7 @@ public sealed class PoolRepairTests : PoolTest
         await Pool.ScrubAsync(blob, Cancellation);
 
         (await SettleAsync()).Lost.ShouldBe(new BlobTally(1, Large));
-        Disks.ShouldAllBe(disk => disk.Shards.Count() == 1);
+        Disks.ShouldAllBe(disk => disk.Shards.Count == 1);
         await DeleteAsync("k");
         (await SettleAsync()).Problems.ShouldBeEmpty();
     }
@@ -215,7 +215,7 @@ public sealed class PoolRepairTests : PoolTest
         await CommitAsync("k", await Pool.WriteAsync(new BlobAddress("", "", id), content, Large, Cancellation));
 
         (await PlacementAsync("k")).Code.ToString().ShouldBe("1+1");
-        Disks.Sum(disk => disk.Shards.Count()).ShouldBe(2);
+        Disks.Sum(disk => disk.Shards.Count).ShouldBe(2);
         SetOnline(Disks[1], isOnline: true);
         await SettleAsync();
         await ShouldBeFullyRedundantAsync("2+1");
