@@ -107,7 +107,7 @@ public sealed class PoolLayoutTests : PoolTest
     [Fact]
     public void A_map_of_the_first_format_is_readable()
     {
-        const string Text = """{"format":1,"epoch":7,"disks":[{"number":171,"node":"a","zone":"z","path":"/mnt/d1","device":"8:1","hasLegacyBlobs":true,"state":"Draining","isGone":true}],"code":"4+2","prefersReplicas":true,"surveyedEpoch":6,"surveyCursor":null}""";
+        const string Text = """{"format":1,"epoch":7,"disks":[{"number":171,"node":"a","zone":"z","path":"/mnt/d1","device":"8:1","hasLegacyBlobs":true,"state":"Draining","isGone":true}],"code":"4\u002B2","prefersReplicas":true,"surveyedEpoch":6,"surveyCursor":null}""";
 
         var map = PoolMap.Parse(Text);
 
