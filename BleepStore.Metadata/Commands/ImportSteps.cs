@@ -40,11 +40,11 @@ internal static class ImportSteps
     }
 
     /// <summary>
-    /// Returns the imported segments with the stored location of each blob that the pool has relocated since the export. The shards at the exported
-    /// location may have been deleted.
+    /// Returns <paramref name="segments"/>, but with the location from <paramref name="others"/> for each blob that the disk pool has relocated
+    /// there later. The shards at the earlier location may have been deleted.
     /// </summary>
-    public static ImmutableArray<Segment> KeepLocations(ImmutableArray<Segment> imported, ImmutableArray<Segment> stored)
-        => [.. imported.Select(segment => stored.FirstOrDefault(other => other.BlobId == segment.BlobId) is { Backend: PoolRows.Backend } kept
+    public static ImmutableArray<Segment> KeepLocations(ImmutableArray<Segment> segments, ImmutableArray<Segment> others)
+        => [.. segments.Select(segment => others.FirstOrDefault(other => other.BlobId == segment.BlobId) is { Backend: PoolRows.Backend } kept
             && (segment.Backend != PoolRows.Backend || PoolRows.RevisionOf(segment.Locator) < PoolRows.RevisionOf(kept.Locator))
                 ? segment with { Backend = kept.Backend, Locator = kept.Locator, StoredLength = kept.StoredLength }
                 : segment)];

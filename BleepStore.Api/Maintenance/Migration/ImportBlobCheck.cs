@@ -18,12 +18,16 @@ internal static class ImportBlobCheck
     /// </summary>
     public static string LocationOf(Segment segment) => $"{ImportWorkspace.NameOf(segment)}/{segment.Backend}/{segment.Locator}";
 
-    public static async Task RunAsync(ImportWorkspace workspace, IObjectStorage storage, CancellationToken cancellationToken)
+    /// <summary>Returns false, and checks nothing, if the store uses a disk pool and <paramref name="storage"/> is only one of its disks.</summary>
+    public static async Task<bool> TryRunAsync(ImportWorkspace workspace, IObjectStorage storage, ImportReport report, CancellationToken cancellationToken)
     {
-        var blobs = workspace.List(SnapshotRowKind.Version).Concat(workspace.List(SnapshotRowKind.Part))
-            .SelectMany(pair => (pair.Exported?.Segments ?? []).UnionBy(pair.Stored?.Segments ?? [], LocationOf))
-            .Where(segment => segment.Kind == SegmentKind.Blob);
-        foreach (var batch in blobs.Chunk(BatchSize))
+        if (storage.Name != PoolRows.Backend && ListBlobs(workspace).Any(segment => segment.Backend == PoolRows.Backend))
+        {
+            report.Add(ImportFinding.Unchecked, PoolRows.Backend);
+            return false;
+        }
+
+        foreach (var batch in ListBlobs(workspace).Chunk(BatchSize))
         {
             var missing = new ConcurrentBag<Segment>();
             await Parallel.ForEachAsync(batch, new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancellationToken }, async (segment, token) =>
@@ -38,7 +42,14 @@ internal static class ImportBlobCheck
                 workspace.Add(ImportSet.MissingBlob, LocationOf(segment));
             }
         }
+
+        return true;
     }
+
+    private static IEnumerable<Segment> ListBlobs(ImportWorkspace workspace)
+        => workspace.List(SnapshotRowKind.Version).Concat(workspace.List(SnapshotRowKind.Part))
+            .SelectMany(pair => (pair.Exported?.Segments ?? []).UnionBy(pair.Stored?.Segments ?? [], LocationOf))
+            .Where(segment => segment.Kind == SegmentKind.Blob);
 
     private static async Task<bool> ExistsAsync(IObjectStorage storage, StoredBlob blob, CancellationToken cancellationToken)
     {

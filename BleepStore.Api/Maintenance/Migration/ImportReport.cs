@@ -32,6 +32,9 @@ internal sealed record ImportFinding(bool IsError, string Problem, string Advice
     public static readonly ImportFinding Unverified = new(
         IsError: true, "Entries may refer to deleted data, and the storage cannot be checked", "Make the storage available, or import into an empty database.");
 
+    public static readonly ImportFinding Unchecked = new(
+        IsError: false, "Object data was not checked, because the import cannot read these storage backends", "Run 'bleepstore fsck' before serving.");
+
     public static readonly ImportFinding Dropped = new(
         IsError: false, "Entries are left out because their data is missing", "Restore them from a backup if you need them.");
 

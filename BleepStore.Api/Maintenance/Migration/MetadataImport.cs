@@ -77,14 +77,10 @@ internal sealed class MetadataImport
             workspace.AddStored(new ImportedRow(bucket, row));
         }
 
-        if (storage is not null)
-        {
-            await ImportBlobCheck.RunAsync(workspace, storage, cancellationToken);
-        }
-
+        var isStorageChecked = storage is not null && await ImportBlobCheck.TryRunAsync(workspace, storage, report, cancellationToken);
         var plan = new ImportPlan(export, workspace, report, options, state, HasServed: highestBoot > 0, now);
         new IdentityImportPlanner(plan).Run();
-        var lastOrder = new ObjectImportPlanner(plan, isStorageChecked: storage is not null).Run(cancellationToken);
+        var lastOrder = new ObjectImportPlanner(plan, isStorageChecked).Run(cancellationToken);
         return new MetadataImport(metadata, plan, storedState, highestBoot, lastOrder);
     }
 

@@ -64,6 +64,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
         var version = (ObjectRecord)row.Record;
         var rows = new List<(RowPair Pair, SnapshotRow Row)> { (pair, row) };
         var hasParts = version.UploadId is null || TryAddParts(version, preferStored: ReferenceEquals(row, pair.Stored), rows);
+        rows = rows.ConvertAll(WithLatestLocations);
         var hasData = hasParts && rows.TrueForAll(entry => HasData(entry.Row));
         var isLocked = version.Lock.ForbidsRemoval(plan.Now, bypassesGovernance: false);
         if (plan.WasDeletedAtSource(pair, Objects, new DateTimeOffset(version.Order, TimeSpan.Zero)) && !(isLocked && hasData))
@@ -104,7 +105,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
                 plan.Report.Add(ImportFinding.Kept, name);
             }
 
-            return plan.Choose(pair.Exported with { Record = locked }, pair.Stored, name);
+            return plan.Choose(WithLatestLocations((pair, pair.Exported with { Record = locked })).Row, pair.Stored, name);
         }
 
         // The export and the database hold different objects as this key's null version. The one written later wins.
@@ -148,7 +149,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
 
         var name = $"{pair.Bucket}/{upload.Key} (upload)";
         List<(RowPair Pair, SnapshotRow Row)> rows =
-            [(pair, (pair.Stored ?? pair.Exported)!), .. Workspace.List(SnapshotRowKind.Part, upload.UploadId).Select(part => (part, Newer(part)))];
+            [(pair, (pair.Stored ?? pair.Exported)!), .. Workspace.List(SnapshotRowKind.Part, upload.UploadId).Select(part => WithLatestLocations((part, Newer(part))))];
         if (plan.WasDeletedAtSource(pair, Uploads, upload.InitiatedAt))
         {
             plan.RequireReplace(name);
@@ -167,6 +168,15 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
             => part is { Exported.Record: PartRecord exported, Stored.Record: PartRecord stored } && exported.LastModified > stored.LastModified
                 ? part.Exported
                 : (part.Stored ?? part.Exported)!;
+    }
+
+    /// <summary>Takes each blob's location from the side on which the disk pool relocated it last. The data may be gone from the other location.</summary>
+    private static (RowPair Pair, SnapshotRow Row) WithLatestLocations((RowPair Pair, SnapshotRow Row) entry)
+    {
+        var (pair, row) = entry;
+        var segments = ImportSteps.KeepLocations(ImportSteps.KeepLocations(row.Segments, pair.Stored?.Segments ?? []), pair.Exported?.Segments ?? []);
+        return segments.SequenceEqual(row.Segments) ? entry
+            : (pair, row with { Record = row.Record is PartRecord part ? part with { Segments = segments } : (ObjectRecord)row.Record with { Segments = segments } });
     }
 
     private bool HasData(SnapshotRow row) => row.Segments.All(segment => segment.Kind == SegmentKind.Inline
