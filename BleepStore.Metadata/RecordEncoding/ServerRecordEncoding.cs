@@ -25,6 +25,7 @@ internal static class ServerRecordEncoding
             writer.OptionalText(8, upload);
         }
 
+        writer.Number(9, record.ProcessId);
         ServerEventStatusEncoding.Write(writer, 20, record.Events);
         return writer.Written;
     }
@@ -47,6 +48,7 @@ internal static class ServerRecordEncoding
                 case 6: record = record with { OldestSequence = reader.Number() }; break;
                 case 7: ContentEncoding.Add(ref blobs, reader.Id()); break;
                 case 8: ContentEncoding.Add(ref uploads, reader.Text()); break;
+                case 9: record = record with { ProcessId = reader.Int32() }; break;
                 case 20: record = record with { Events = ServerEventStatusEncoding.Read(reader.Message()) }; break;
             }
         }

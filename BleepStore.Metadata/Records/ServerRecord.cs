@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace BleepStore.Metadata.Records;
 
@@ -10,6 +11,10 @@ public sealed record ServerRecord
 
     /// <summary>The host name, for display.</summary>
     public string Name { get; init; } = "";
+
+    /// <summary>The operating system's process ID, which distinguishes servers on one host. 0 if unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int ProcessId { get; init; }
 
     public DateTimeOffset StartedAt { get; init; }
 

@@ -40,6 +40,12 @@ internal static class HeadMigration
                 var next = (head with { Format = SharedHead.CurrentFormat }).Encode();
                 if (await retries.ReadAsync(token => store.TryReplaceHeadAsync(row?.Version ?? 0, next, token), cancellationToken))
                 {
+                    if (row is not null)
+                    {
+                        options.OnMigrated?.Invoke(
+                            $"Migrated the {store.Name} metadata from format {head.Format} to format {SharedHead.CurrentFormat}. Servers of earlier releases can no longer use it.");
+                    }
+
                     return;
                 }
 

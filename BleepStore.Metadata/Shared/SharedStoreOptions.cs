@@ -30,6 +30,9 @@ internal sealed record SharedStoreOptions
     /// <summary>Receives a message while opening waits for servers of an earlier release to stop.</summary>
     public Action<string>? OnWaiting { get; init; }
 
+    /// <summary>Receives a message if this process has migrated the store from an earlier format.</summary>
+    public Action<string>? OnMigrated { get; init; }
+
     /// <summary>True to check this server's time against the row store's <see cref="IReferenceClock"/>.</summary>
     public bool ChecksClock { get; init; }
 }

@@ -141,6 +141,7 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
                 {
                     Boot = boot.Boot,
                     Name = Environment.MachineName,
+                    ProcessId = Environment.ProcessId,
                     StartedAt = _startedAt,
                     Beat = ++_beat,
                     OldestSequence = oldest,
@@ -199,7 +200,7 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
             && await metadata.ExecuteAsync(new RemoveServer { Time = time.GetUtcNow(), Boot = server.Boot, Beat = server.Beat }, cancellationToken))
         {
             _peers.Remove(server.Boot);
-            Log.PeerEvicted(logger, server.Name, server.Boot, FailureTimeout.TotalSeconds);
+            Log.PeerEvicted(logger, server.Name, server.ProcessId, server.StartedAt, server.Boot, FailureTimeout.TotalSeconds);
         }
     }
 
@@ -208,8 +209,9 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
         [LoggerMessage(1251, LogLevel.Information, "{Leads} maintenance leadership (the leader runs background tasks for the whole store)")]
         public static partial void LeadershipChanged(ILogger logger, string leads);
 
-        [LoggerMessage(1252, LogLevel.Warning, "Evicted server {Name} (startup number {Boot}) from the list of running servers after {Seconds} s without a heartbeat")]
-        public static partial void PeerEvicted(ILogger logger, string name, uint boot, double seconds);
+        [LoggerMessage(1252, LogLevel.Warning,
+            "Evicted server {Name} (process {ProcessId}, started at {StartedAt:u}, startup number {Boot}) from the list of running servers after {Seconds} s without a heartbeat")]
+        public static partial void PeerEvicted(ILogger logger, string name, int processId, DateTimeOffset startedAt, uint boot, double seconds);
 
         [LoggerMessage(1253, LogLevel.Warning, "Failed to send heartbeat to the metadata database: {Reason}")]
         public static partial void HeartbeatFailed(ILogger logger, string reason);

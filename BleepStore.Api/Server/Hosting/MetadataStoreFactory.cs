@@ -34,7 +34,7 @@ internal static class MetadataStoreFactory
     /// <param name="isReadOnly">Opens the store read-only if the engine supports it.</param>
     /// <param name="newStoreId">The ID for a new store, or null to generate one.</param>
     /// <param name="node">The local cluster node. Null for CLI commands.</param>
-    /// <param name="onWaiting">Receives the reason for a long wait. By default, the reason is written to standard error.</param>
+    /// <param name="log">Receives the reason for a long wait, and the notice of a format migration. By default, both are written to standard error.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the store.")]
     public static async ValueTask<IMetadataStore> OpenAsync(
         MetadataOptions options,
@@ -43,7 +43,7 @@ internal static class MetadataStoreFactory
         CancellationToken cancellationToken,
         string? newStoreId = null,
         ClusterNode? node = null,
-        Action<string>? onWaiting = null) => options.Engine switch
+        Action<LogLevel, string>? log = null) => options.Engine switch
         {
             MetadataEngine.Sqlite => OpenSqlite(options, environment, isReadOnly, newStoreId),
             MetadataEngine.Memory => new MemoryMetadataStore(),
@@ -54,7 +54,8 @@ internal static class MetadataStoreFactory
                     NewStoreId = newStoreId,
                     IsReadOnly = isReadOnly,
                     OpenTimeout = options.Etcd.Cluster is null ? null : QuorumTimeout,
-                    OnWaiting = onWaiting ?? (message => Console.Error.WriteLine($"bleepstore: {message}")),
+                    OnWaiting = message => (log ?? WriteToStandardError)(LogLevel.Warning, message),
+                    OnMigrated = message => (log ?? WriteToStandardError)(LogLevel.Information, message),
 
                     // Skip the clock check if a test supplies its own clock, so that the database's clock does not override the test's.
                     ChecksClock = environment.Time == TimeProvider.System,
@@ -63,6 +64,8 @@ internal static class MetadataStoreFactory
                 ProcessFatalErrors.Instance.Leave,
                 cancellationToken),
         };
+
+    private static void WriteToStandardError(LogLevel level, string message) => Console.Error.WriteLine($"bleepstore: {message}");
 
     private static async ValueTask<IRowStore> OpenRowsOnceAsync(
         MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, CancellationToken cancellationToken)

@@ -151,7 +151,7 @@ internal static partial class StoreOpener
         try
         {
             metadata = await MetadataStoreFactory.OpenAsync(
-                options.Metadata, environment, isReadOnly: false, cancellationToken, conversion?.StoreId, cluster, message => LogWaiting(options, environment, message));
+                options.Metadata, environment, isReadOnly: false, cancellationToken, conversion?.StoreId, cluster, (level, message) => LogMigration(options, environment, level, message));
             if (conversion is not null)
             {
                 await conversion.CopyRowsAsync(metadata, options, environment, cancellationToken);
@@ -217,14 +217,15 @@ internal static partial class StoreOpener
     private static ILoggerFactory CreateLoggers(BleepStoreOptions options, HostEnvironmentValues environment)
         => LoggerFactory.Create(environment.ConfigureLogging ?? (logging => ConsoleLogging.Configure(logging, options.Logging, isStarted: () => false)));
 
-    private static void LogWaiting(BleepStoreOptions options, HostEnvironmentValues environment, string message)
+    private static void LogMigration(BleepStoreOptions options, HostEnvironmentValues environment, LogLevel level, string message)
     {
         using var loggers = CreateLoggers(options, environment);
-        LogWaiting(loggers.CreateLogger(typeof(StoreOpener)), message);
+        var logger = loggers.CreateLogger(typeof(StoreOpener));
+        LogMigration(logger, level, message);
     }
 
-    [LoggerMessage(4880, LogLevel.Warning, "{Reason}")]
-    private static partial void LogWaiting(ILogger logger, string reason);
+    [LoggerMessage(EventId = 4880, Message = "{Reason}")]
+    private static partial void LogMigration(ILogger logger, LogLevel level, string reason);
 
     private static async ValueTask DisposeAsync(StorageFactory? storageFactory, IObjectStorage? storage, IMetadataStore? metadata)
     {
@@ -340,7 +341,7 @@ internal static partial class StoreOpener
             Time = now,
             Node = Node,
             RootHighestBoot = storageFactory.HighestBoot,
-            Server = registerServer ? new ServerRecord { Boot = 0, Name = Environment.MachineName, StartedAt = now, Beat = 1 } : null,
+            Server = registerServer ? new ServerRecord { Boot = 0, Name = Environment.MachineName, ProcessId = Environment.ProcessId, StartedAt = now, Beat = 1 } : null,
         };
         var boot = NodeBoot.WithRandomBase(Node, await metadata.ExecuteAsync(command, cancellationToken));
         await boot.SaveAsync(metadata, now, cancellationToken);

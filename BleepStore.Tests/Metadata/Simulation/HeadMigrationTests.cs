@@ -17,6 +17,7 @@ public sealed class HeadMigrationTests
 
     private readonly SimulationRun _run = new(new Scenario(Seed: 1));
     private readonly List<string> _messages = [];
+    private readonly List<string> _notices = [];
     private readonly ProcessClock _clock;
 
     public HeadMigrationTests() => _clock = new ProcessClock(_run.Scheduler);
@@ -43,6 +44,7 @@ public sealed class HeadMigrationTests
         var lastCommit = _run.Scheduler.Now;
         await migrating;
         (_run.Scheduler.Now - lastCommit).TotalSeconds.ShouldBeInRange(20, 23);
+        _notices.ShouldHaveSingleItem().ShouldContain($"metadata from format 1 to format {SharedHead.CurrentFormat}");
         Format.ShouldBe(SharedHead.CurrentFormat);
     });
 
@@ -153,7 +155,7 @@ public sealed class HeadMigrationTests
     private SimulatedConnection Connect() => new(_run.Scheduler, Database, _run.Scenario, _clock, owner: 1);
 
     private async Task MigrateAsync() => await HeadMigration.RunAsync(
-        Connect(), new RowStoreRetryPolicy(_clock, TimeSpan.FromSeconds(8)), _run.CreateOptions(_clock) with { OnWaiting = _messages.Add }, CancellationToken.None);
+        Connect(), new RowStoreRetryPolicy(_clock, TimeSpan.FromSeconds(8)), _run.CreateOptions(_clock) with { OnWaiting = _messages.Add, OnMigrated = _notices.Add }, CancellationToken.None);
 
     /// <summary>Encodes a head with one writer, in the layout of format 1.</summary>
     private byte[] OldHead(long batch, int boot = 3, TimeSpan age = default)
