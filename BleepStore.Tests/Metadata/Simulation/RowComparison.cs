@@ -1,3 +1,4 @@
+using System.Text;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
 using MemoryState = BleepStore.Metadata.Memory.MemoryState;
@@ -26,6 +27,7 @@ internal static class RowComparison
             ?? Compare(RowKind.Garbage, model.Garbage, entry => GarbageEntryEncoding.Encode(writer, entry).ToArray())
             ?? Compare(RowKind.Event, model.Outbox, row => OutboxEventEncoding.Encode(writer, row).ToArray())
             ?? Compare(RowKind.DeadLetter, model.DeadLetters, letter => DeadLetterEncoding.Encode(writer, letter).ToArray())
+            ?? Compare(RowKind.Property, model.Properties, Encoding.UTF8.GetBytes)
             ?? Differ("The usage", string.Join(", ", model.Counters.From(0)), string.Join(", ", usage.Select(pair => (pair.Key, pair.Value))))
             ?? Differ("The number of counter rows without a bucket", 0, counters.Count(row => !usage.ContainsKey(RowKeys.NumberOf(row.Key))))
             ?? Differ("The count of events, dead letters and blobs", (model.Outbox.Count, model.DeadLetters.Count, model.BlobOwners.Count), Totals(lanes));

@@ -38,6 +38,7 @@ public sealed class RuleRemovalTests
             Rule.GuardCondition or Rule.GuardsBeforeRows => (usual with { MaxSkew = TimeSpan.Zero }, Guarantee.Serializable),
             Rule.QuotaGuard => (usual with { Work = Work.ColdKeys | Work.Quotas, DelayRate = 0 }, Guarantee.Serializable),
             Rule.LaneCondition or Rule.BucketClosure or Rule.BucketBarrier => (bucketChanges, Guarantee.Serializable),
+            Rule.EpochClosure => (usual with { Work = Work.ColdKeys | Work.Pool }, Guarantee.Serializable),
             Rule.LaneBeforeControl => (bucketChanges with { DelayRate = 0.2 }, Guarantee.Serializable),
             Rule.ControlCondition => (usual with { Work = Work.Recreation }, Guarantee.Serializable),
             Rule.RecheckOfReadOnlyBatch => (usual with { Reads = ReadMode.Replica }, Guarantee.Serializable),

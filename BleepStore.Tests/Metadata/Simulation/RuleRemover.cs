@@ -16,6 +16,7 @@ internal enum Rule
     RecheckOfReadOnlyBatch,
     BucketClosure,
     BucketBarrier,
+    EpochClosure,
     JoinBarrier,
     CopierClosure,
     CopierBarrier,
@@ -65,7 +66,7 @@ internal sealed class RuleRemover(Rule rule, SimulatedDatabase database, long ow
         var shown = (rule, KindOf(key)) switch
         {
             (Rule.GuardFloor, RowKind.Guard) => [.. Guards.Encode(0, 0), .. stored.Span],
-            (Rule.BucketClosure or Rule.CopierClosure, RowKind.Control) => HideClosures(ControlRow.Decode(stored).Value),
+            (Rule.BucketClosure or Rule.EpochClosure or Rule.CopierClosure, RowKind.Control) => HideClosures(ControlRow.Decode(stored).Value),
             (Rule.LaneFloor or Rule.Reservations or Rule.Watermark, RowKind.Lane) => FalsifyLane(LaneRow.Decode(stored).Value),
             _ => null,
         };

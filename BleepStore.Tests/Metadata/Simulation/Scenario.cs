@@ -37,6 +37,9 @@ internal enum Work
     /// <summary>Servers send heartbeats and evict any server that misses one.</summary>
     Evictions = 1 << 11,
     Pauses = 1 << 12,
+
+    /// <summary>Blobs are written to the disk pool and relocated while its epoch changes.</summary>
+    Pool = 1 << 13,
 }
 
 /// <summary>The parameters of one run.</summary>

@@ -32,6 +32,23 @@ public sealed class SimulationTests
         (runs < DefaultRuns ? [] : expected.Except(totals.Keys, StringComparer.Ordinal)).ShouldBeEmpty();
     }
 
+    [Fact]
+    [Trait("Length", "long with BLEEPSTORE_LONG=1")]
+    public async Task Relocations_and_epoch_changes_of_the_disk_pool_are_serializable()
+    {
+        var outcomes = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var seed in Enumerable.Range(1, Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 400 : 12))
+        {
+            var scenario = Scenario.Generate(seed);
+            var run = await SimulationRun.RunAsync(scenario with { Work = scenario.Work | Work.Pool, RowsPerCommit = 100 });
+            run.ShouldHaveNoViolation();
+            outcomes.UnionWith(run.Oracle.Counts.Keys);
+        }
+
+        outcomes.ShouldContain("Relocated");
+        outcomes.ShouldContain("NotRelocated");
+    }
+
     [Theory]
     [InlineData(nameof(ReadMode.Atomic))]
     [InlineData(nameof(ReadMode.NonAtomic))]

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using MemoryTransaction = BleepStore.Metadata.Memory.MemoryTransaction;
 
 namespace BleepStore.Tests.Metadata.Simulation;
 
@@ -10,22 +11,27 @@ internal sealed class Workload(Scheduler dice, Oracle oracle, bool hasEvents)
 {
     private const string Main = "main";
     private const string Recreated = "recreated";
-    private const Work Commands = Work.HotKeys | Work.ColdKeys | Work.Multipart | Work.Versioning | Work.Recreation | Work.Quotas | Work.Recounts | Work.Garbage;
+    private const Work Commands = Work.HotKeys | Work.ColdKeys | Work.Multipart | Work.Versioning | Work.Recreation | Work.Quotas | Work.Recounts | Work.Garbage | Work.Pool;
 
     private static readonly AccessControlList Acl = new("owner", []);
 
     private int _lastId;
+    private bool _hasPool;
 
     private string HotKey => dice.Pick("hot-1", "hot-1", "hot-1", "hot-2");
 
     private string ColdKey => $"cold-{Text(dice.Random.Next(200))}";
 
+    private long Epoch => PoolRows.DecodeEpoch(oracle.State.Properties.Find(PoolRows.Epoch));
+
     /// <summary>Runs one random command.</summary>
     public Task RunAsync(SimulatedProcess process, Work work)
     {
+        _hasPool |= work.HasFlag(Work.Pool);
+
         // Bucket changes stop all writers, so they are rarer than object commands.
         var kind = dice.Pick([.. Enum.GetValues<Work>().Where(kind => (kind & work & Commands) != Work.None)
-            .SelectMany(kind => Enumerable.Repeat(kind, kind is Work.HotKeys or Work.ColdKeys or Work.Multipart or Work.Recreation ? 6 : 1))]);
+            .SelectMany(kind => Enumerable.Repeat(kind, kind is Work.HotKeys or Work.ColdKeys or Work.Multipart or Work.Recreation or Work.Pool ? 6 : 1))]);
         var name = kind == Work.Recreation || (work.HasFlag(Work.Recreation) && dice.Chance(0.1)) ? Recreated : Main;
         var time = process.Clock.GetUtcNow();
         if (oracle.State.Buckets.Find(name) is not { BucketId: var id } bucket)
@@ -43,6 +49,7 @@ internal sealed class Workload(Scheduler dice, Oracle oracle, bool hasEvents)
             Work.Recreation => RecreateAsync(process, bucket, time),
             Work.Quotas => process.ExecuteAsync(SetQuota(bucket, time)),
             Work.Recounts => process.ExecuteAsync(new CountUsage(name, id) { Time = time, Restarts = dice.Chance(0.3), MaxVersions = 2, MaxUploads = 1 }),
+            Work.Pool => ChangePoolAsync(process, time),
             _ => CollectAsync(process, time),
         };
     }
@@ -52,7 +59,13 @@ internal sealed class Workload(Scheduler dice, Oracle oracle, bool hasEvents)
     private string NextId() => Text(++_lastId);
 
     // Receipts use the IDs whose upper half is zero.
-    private ImmutableArray<Segment> NewBlob(long size) => [new Segment(SegmentKind.Blob, new UInt128(1, (ulong)++_lastId), "local", "", size, size)];
+    private ImmutableArray<Segment> NewBlob(long size)
+    {
+        var (backend, locator) = _hasPool && dice.Chance(0.8) ? (PoolRows.Backend, NewLocator()) : ("local", "");
+        return [new Segment(SegmentKind.Blob, new UInt128(1, (ulong)++_lastId), backend, locator, size, size)];
+    }
+
+    private string NewLocator() => string.Create(CultureInfo.InvariantCulture, $"{(dice.Chance(0.2) ? 0 : Epoch)}:{NextId()}:1:disk");
 
     private EventIntent? NewEvent(DateTimeOffset time) => hasEvents ? new EventIntent(NextId(), "type", "request", "owner", "", time, ["target"]) : null;
 
@@ -138,6 +151,37 @@ internal sealed class Workload(Scheduler dice, Oracle oracle, bool hasEvents)
             });
     }
 
+    private async Task ChangePoolAsync(SimulatedProcess process, DateTimeOffset time)
+    {
+        // The pool finds a blob by a query of its own process, which updates the replica.
+        process.Connection.CatchUp();
+        var state = oracle.State;
+        var owners = state.BlobOwners.From(0).TakeLast(6).Select(row => row.Value).ToList();
+        if (owners.Count == 0 || dice.Chance(0.25))
+        {
+            await process.ExecuteAsync(new UpdatePoolMap { Time = time, Expected = state.Properties.Find(PoolRows.Map), Value = NextId(), Epoch = Epoch + dice.Pick(0, 1, 1) });
+            return;
+        }
+
+        var owner = dice.Pick(owners);
+        if (BlobHolder.Find(new MemoryTransaction(state), owner)?.Segment is not { } segment || dice.Chance(0.1))
+        {
+            await process.ExecuteAsync(new ForgetRepair { Time = time, BlobId = owner.BlobId });
+            return;
+        }
+
+        var relocate = new RelocateBlob
+        {
+            Time = time,
+            BlobId = segment.BlobId,
+            ExpectedBackend = segment.Backend,
+            ExpectedLocator = segment.Locator,
+            Locator = NewLocator(),
+            Releases = [new PoolRelease(NextId(), segment.Length, time)],
+        };
+        oracle.Count(await process.ExecuteAsync(relocate) is true ? "Relocated" : "NotRelocated");
+    }
+
     private async Task CollectAsync(SimulatedProcess process, DateTimeOffset time)
     {
         // The real collector finds garbage by a query of its own process, which updates the replica.
@@ -157,6 +201,7 @@ internal sealed class Workload(Scheduler dice, Oracle oracle, bool hasEvents)
             Rows = [.. rows.Select(row => (row.Sequence, row.Ordinal))],
             Blobs = [.. rows.Select(row => row.Segment).OfType<Segment>().Concat(parts.SelectMany(part => part.Segments)).Select(segment => segment.BlobId)],
             Parts = [.. parts.Select(part => (part.UploadId, part.PartNumber))],
+            DeletedLocators = _hasPool ? parts.SelectMany(part => part.Segments).ToImmutableDictionary(segment => segment.BlobId, segment => segment.Locator) : null,
             Manifests = [.. uploads],
         });
     }

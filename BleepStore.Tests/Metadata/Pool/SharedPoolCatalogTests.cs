@@ -1,0 +1,116 @@
+using BleepStore.Api.Rules.Content;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Shared;
+
+namespace BleepStore.Tests.Metadata.Pool;
+
+/// <summary>The pool catalog with two servers that write to one database.</summary>
+public sealed class SharedPoolCatalogTests : PoolCatalogTest<ObservedEngine>
+{
+    [Fact]
+    public async Task A_put_that_read_the_old_epoch_is_queued_if_it_commits_after_the_change()
+    {
+        await SetEpochAsync(1);
+        await using var other = await OpenOtherAsync();
+        var blob = PoolBlob(1);
+
+        await RaceAsync(() => other.ExecuteAsync(Put("late", segments: blob), Cancellation), () => SetEpochAsync(2));
+
+        (await RepairsAsync()).ShouldBe([IdOf(blob)]);
+    }
+
+    [Fact]
+    public async Task A_relocation_that_read_the_old_epoch_stays_queued_if_it_commits_after_the_change()
+    {
+        await SetEpochAsync(1);
+        var blob = await PutAsync("key", PoolBlob(0));
+        await using var other = await OpenOtherAsync();
+
+        (await RaceAsync(() => CatalogOf(other).RelocateAsync(BlobWriter.ToBlob(blob), Locator(1, 1), [], Cancellation), () => SetEpochAsync(2))).ShouldBeTrue();
+
+        (await RepairsAsync()).ShouldBe([IdOf(blob)]);
+    }
+
+    [Fact]
+    public async Task Of_two_relocations_of_a_blob_only_one_succeeds()
+    {
+        await SetEpochAsync(1);
+        var blob = await PutAsync("key", PoolBlob(0));
+        await using var other = await OpenOtherAsync();
+
+        var results = await Task.WhenAll(CatalogOf(other).RelocateAsync(BlobWriter.ToBlob(blob), Locator(1, 1), [], Cancellation).AsTask(), RelocateAsync(blob, Locator(1, 2)).AsTask());
+
+        results.Order().ShouldBe([false, true]);
+        (await FindLocatorAsync(blob)).ShouldBe(Locator(1, results[0] ? 1 : 2));
+        (await ReleasesAsync()).Length.ShouldBe(results[0] ? 0 : 1);
+    }
+
+    [Fact]
+    public async Task An_overwrite_that_read_the_old_locator_queues_the_new_one_as_garbage()
+    {
+        await SetEpochAsync(1);
+        var blob = await PutAsync("key", PoolBlob(1));
+        await using var other = await OpenOtherAsync();
+
+        await RaceAsync(() => other.ExecuteAsync(Put("key"), Cancellation), async () => (await RelocateAsync(blob, Locator(1, 1))).ShouldBeTrue());
+
+        (await GarbageAsync()).Single().Segment!.Locator.ShouldBe(Locator(1, 1));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task A_put_takes_one_read_and_one_commit_even_if_the_epoch_is_not_cached(int epoch)
+    {
+        await SetEpochAsync(1);
+        await using var other = Engine.Open(new SharedStoreOptions { Timers = new FakeTimeProvider() });
+        await other.ExecuteAsync(Put("first"), Cancellation);
+        Engine.Connections[^1].Take();
+
+        await other.ExecuteAsync(Put("key", segments: PoolBlob(epoch)), Cancellation);
+
+        Engine.Connections[^1].Take().ShouldBe("1 read, 1 commit");
+    }
+
+    [Fact]
+    public async Task A_map_update_with_the_same_epoch_does_not_stop_other_writers()
+    {
+        await SetEpochAsync(1);
+        await using var other = await OpenOtherAsync();
+        var before = await ReadControlAsync();
+
+        (await Catalog.UpdateMapAsync("1", "progress", epoch: 1, Cancellation)).ShouldBeTrue();
+
+        (await ReadControlAsync()).ShouldBe(before);
+    }
+
+    private async Task<long> ReadControlAsync()
+        => ControlRow.Decode((await Engine.Connections[0].ReadAsync([RowKeys.Control()], withCompanions: false, Cancellation))[0].Value!.Value).Value.Version;
+
+    /// <summary>Opens a second writer, which has the epoch in its cache.</summary>
+    private async Task<IMetadataStore> OpenOtherAsync()
+    {
+        var other = Engine.Open();
+        await other.ExecuteAsync(Put("first", segments: PoolBlob(1)), Cancellation);
+        return other;
+    }
+
+    /// <summary>Runs <paramref name="winner"/> while the second writer waits for the response to its first read.</summary>
+    private async Task<T> RaceAsync<T>(Func<ValueTask<T>> loser, Func<Task> winner)
+    {
+        var (held, released) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        Engine.Connections[^1].BeforeResponse = request => request == "read" && held.TrySetResult() ? released.Task.WaitAsync(Cancellation) : Task.CompletedTask;
+        var losing = loser();
+        await held.Task.WaitAsync(Cancellation);
+        try
+        {
+            await winner();
+        }
+        finally
+        {
+            released.SetResult();
+        }
+
+        return await losing;
+    }
+}
