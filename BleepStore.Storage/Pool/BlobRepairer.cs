@@ -21,7 +21,7 @@ internal sealed class BlobRepairer(PoolContext pool)
     public static bool CanImprove(PoolLayout layout, Placement placement, long length)
         => placement.Slots.Any(slot => slot.IsSuspect && layout.IsOnline(slot.Disk))
             || layout.MarginOf(placement) < 0
-            || RepairPlan.Create(layout, placement, length) is { HasWrites: true } or { IsComplete: true };
+            || RepairPlan.Create(layout, placement, length, seed: 0) is { HasWrites: true } or { IsComplete: true };
 
     /// <summary>Returns true if the blob's locator changed or the blob no longer exists.</summary>
     public async ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken)
@@ -41,12 +41,12 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
 
         // Before a readable shard is given up, the shards that stay are read in full.
-        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length), false);
+        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id)), false);
         if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
             && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
         {
             (source, var unreachable) = await VerifyAsync(layout, blob, source, slot => slot.IsConfirmed, cancellationToken);
-            plan = RepairPlan.Create(layout, source, blob.Length);
+            plan = RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id));
             areKeepersIntact = !plan.Keepers.Any(unreachable.Contains);
         }
 
@@ -64,7 +64,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
 
         var before = layout.PlacementOf(blob);
-        if (!layout.IsSatisfiedBy(before, blob.Length) || RepairPlan.Create(layout, before, blob.Length, eviction) is not { HasWrites: true } plan)
+        if (!layout.IsSatisfiedBy(before, blob.Length) || RepairPlan.Create(layout, before, blob.Length, pool.SeedFor(id), eviction) is not { HasWrites: true } plan)
         {
             return false;
         }

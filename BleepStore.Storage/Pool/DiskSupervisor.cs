@@ -51,7 +51,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         var offline = layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).ToList();
         var replicas = layout.Code.Replicas;
         if (offline.Count == 0 || offline.DistinctBy(layout.Domains.DomainOf, StringComparer.Ordinal).Count() > replicas.Parity
-            || layout.ChooseTargets(replicas, [], shardLength: 1).Contains(null))
+            || layout.ChooseTargets(replicas, [], shardLength: 1, seed: 0).Contains(null))
         {
             return;
         }
@@ -83,12 +83,16 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
                 await pool.UpdateAsync(map => map.Epoch == layout.Map.Epoch && map.Find(entry.Id) == entry ? map.With(entry with { State = state }) : map, cancellationToken);
                 LogDrainState(pool.Logger, entry, state == DiskState.Drained ? "is drained and can be removed" : "is needed again by a write that finished late");
             }
-            else if (state == DiskState.Drained && (entry.IsGone || OfflineFor(entry.Id) >= pool.Options.FailAfter))
+            else if (state == DiskState.Drained && (entry.IsGone || IsDetached(layout, entry)))
             {
                 await ForgetAsync(entry, cancellationToken);
             }
         }
     }
+
+    // Returns true if the disk's node is running but no longer has the disk in its configuration.
+    private bool IsDetached(PoolLayout layout, DiskEntry entry)
+        => layout.Find(entry.Id) is null && OfflineFor(entry.Id) >= pool.Options.FailAfter && layout.Disks.Any(disk => disk.Status.IsOnline && disk.Status.Node == entry.Node);
 
     private async ValueTask ForgetAsync(DiskEntry entry, CancellationToken cancellationToken)
     {

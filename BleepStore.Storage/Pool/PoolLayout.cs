@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Security.Cryptography;
 
 namespace BleepStore.Storage.Pool;
 
@@ -106,8 +105,9 @@ internal sealed class PoolLayout
     /// </summary>
     /// <param name="keepers">The disks that already hold shards, by slot. May be empty.</param>
     /// <param name="shardLength">The free space that a disk needs.</param>
+    /// <param name="seed">Determines the random choice. See <see cref="PoolContext.SeedFor"/>.</param>
     /// <param name="excluded">Disks that must not be chosen.</param>
-    public IDisk?[] ChooseTargets(ErasureCode code, ReadOnlySpan<DiskId> keepers, long shardLength, ICollection<DiskId>? excluded = null)
+    public IDisk?[] ChooseTargets(ErasureCode code, ReadOnlySpan<DiskId> keepers, long shardLength, ulong seed, ICollection<DiskId>? excluded = null)
     {
         var chosen = new List<Member>(code.Width);
         foreach (var keeper in keepers)
@@ -121,7 +121,7 @@ internal sealed class PoolLayout
         // Sorting by exponentially distributed keys draws without replacement, in proportion to the weights.
         var order = (Member[])_candidates.Clone();
         var keys = Array.ConvertAll(order, member => member.Disk!.Status is { IsOnline: true } status && status.AvailableBytes >= shardLength
-            ? -Math.Log(RandomNumberGenerator.GetInt32(1, int.MaxValue) / (double)int.MaxValue) / Math.Max(1, status.AvailableBytes)
+            ? -Math.Log(Draw(seed, member.Entry.Id)) / Math.Max(1, status.AvailableBytes)
             : double.PositiveInfinity);
         Array.Sort(keys, order);
 
@@ -157,6 +157,19 @@ internal sealed class PoolLayout
 
     /// <summary>Returns the number of reachable, confirmed shards that a blob can still lose. Negative if the blob is unreadable.</summary>
     public int MarginOf(Placement placement) => placement.Slots.Count(slot => slot.IsConfirmed && IsOnline(slot.Disk)) - placement.DataShards;
+
+    /// <summary>Returns a pseudorandom number above 0 and at most 1.</summary>
+    private static double Draw(ulong seed, DiskId disk)
+    {
+        unchecked
+        {
+            // The SplitMix64 generator.
+            var bits = seed + (disk.Value * 0x9E3779B97F4A7C15);
+            bits = (bits ^ (bits >> 30)) * 0xBF58476D1CE4E5B9;
+            bits = (bits ^ (bits >> 27)) * 0x94D049BB133111EB;
+            return (((bits ^ (bits >> 31)) >> 11) + 1) / (double)(1UL << 53);
+        }
+    }
 
     private bool HasRoom(ErasureCode code, List<Member> chosen, Member member)
     {

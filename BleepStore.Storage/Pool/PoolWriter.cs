@@ -12,7 +12,7 @@ internal sealed class PoolWriter(PoolContext pool)
     {
         var started = pool.Time.GetTimestamp();
         Plan? plan;
-        while ((plan = FindPlan(pool.Layout, length, excluded: null)) is null)
+        while ((plan = FindPlan(pool.Layout, length, pool.SeedFor(id), excluded: null)) is null)
         {
             await WaitForDisksAsync(started, length, failures: [], cancellationToken);
         }
@@ -31,13 +31,13 @@ internal sealed class PoolWriter(PoolContext pool)
         => new(id, Placement.BackendName, placement.ToString(), length, placement.Slots.Length * BlobLayout.StoredLength(placement.Code.ShardLength(length)));
 
     // While too few disks are available for the erasure code, blobs are replicated. Repair converts them later.
-    private static Plan? FindPlan(PoolLayout layout, long? length, ICollection<DiskId>? excluded)
+    private static Plan? FindPlan(PoolLayout layout, long? length, ulong seed, ICollection<DiskId>? excluded)
     {
         return For(layout.Code.For(length)) ?? For(layout.Code.Replicas);
 
         Plan? For(ErasureCode code)
         {
-            var targets = layout.ChooseTargets(code, [], Math.Max(1, code.ShardLength(length ?? 0)), excluded);
+            var targets = layout.ChooseTargets(code, [], Math.Max(1, code.ShardLength(length ?? 0)), seed, excluded);
             return layout.IsDurable(code, targets.Select(disk => disk?.Id ?? default)) ? new Plan(layout, code, targets) : null;
         }
     }
@@ -61,7 +61,7 @@ internal sealed class PoolWriter(PoolContext pool)
 
             while (true)
             {
-                if (FindPlan(pool.Layout, length, excluded) is not { } plan)
+                if (FindPlan(pool.Layout, length, pool.SeedFor(id), excluded) is not { } plan)
                 {
                     await WaitForDisksAsync(started, length, failures, cancellationToken);
                     excluded.Clear();
@@ -118,8 +118,8 @@ internal sealed class PoolWriter(PoolContext pool)
         var layout = pool.Layout;
         var replicas = layout.Code.Replicas;
         var isOnlyFull = failures.IsEmpty
-            ? layout.IsDurable(replicas, layout.ChooseTargets(replicas, [], shardLength: long.MinValue).Select(disk => disk?.Id ?? default))
-                && FindPlan(layout, length, excluded: null) is null
+            ? layout.IsDurable(replicas, layout.ChooseTargets(replicas, [], shardLength: long.MinValue, seed: 0).Select(disk => disk?.Id ?? default))
+                && FindPlan(layout, length, seed: 0, excluded: null) is null
             : failures.All(failure => failure is StorageFullException);
         return isOnlyFull
             ? new StorageFullException("Too few disks have free space to store the object.", failures.FirstOrDefault())

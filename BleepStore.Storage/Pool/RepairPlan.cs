@@ -19,7 +19,7 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     public bool IsComplete => Targets.Select((disk, index) => disk is not null || (index < Keepers.Length && !Keepers[index].IsNone)).All(isFilled => isFilled);
 
     /// <summary>Plans a conversion to the wanted code if all its shards can be placed, and otherwise a repair within the blob's own code.</summary>
-    public static RepairPlan Create(PoolLayout layout, Placement placement, long length)
+    public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed)
     {
         if (layout.Accepts(placement.Code, length))
         {
@@ -33,15 +33,15 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
         {
             var existing = code.Data != placement.DataShards ? [] : code.Data == 1 ? SortReplicas(layout, code, placement.Slots) : placement.Slots;
             var keepers = layout.FindKeepers(code, [.. existing.Take(code.Width)]);
-            return new RepairPlan(code, existing, keepers, layout.ChooseTargets(code, keepers, Math.Max(1, code.ShardLength(length))));
+            return new RepairPlan(code, existing, keepers, layout.ChooseTargets(code, keepers, Math.Max(1, code.ShardLength(length)), seed));
         }
     }
 
     /// <summary>Plans to move one shard of a blob that needs no repair.</summary>
-    public static RepairPlan Create(PoolLayout layout, Placement placement, long length, Eviction eviction)
+    public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed, Eviction eviction)
     {
         DiskId[] keepers = [.. placement.Slots.Select(slot => slot.Disk == eviction.Source ? default : slot.Disk)];
-        return new RepairPlan(placement.Code, placement.Slots, keepers, layout.ChooseTargets(placement.Code, keepers, placement.Code.ShardLength(length), eviction.Excluded));
+        return new RepairPlan(placement.Code, placement.Slots, keepers, layout.ChooseTargets(placement.Code, keepers, placement.Code.ShardLength(length), seed, eviction.Excluded));
     }
 
     /// <summary>

@@ -78,7 +78,7 @@ public sealed class PoolLayoutTests : PoolTest
 
         await StartAsync("");
         var layout = Pool.Context.Layout;
-        while (layout.ChooseTargets(layout.Code, [], ShardLength) is var targets && !targets.Contains(null))
+        while (layout.ChooseTargets(layout.Code, [], ShardLength, NextId().Sequence) is var targets && !targets.Contains(null))
         {
             foreach (var disk in targets.Cast<MemoryDisk>())
             {

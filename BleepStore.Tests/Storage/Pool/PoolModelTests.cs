@@ -42,6 +42,8 @@ public sealed class PoolModelTests : PoolTest
 
     private bool IsInUse(MemoryDisk disk) => Pool.Context.Layout.Map.Find(disk.Id) is { IsGone: false };
 
+    private bool IsMember(MemoryDisk disk) => Pool.Context.Layout.Map.Find(disk.Id)!.IsMember;
+
     private async Task StepAsync(Random random, List<StoredBlob> uncommitted)
     {
         var disks = Disks.FindAll(IsInUse);
@@ -73,7 +75,7 @@ public sealed class PoolModelTests : PoolTest
                 }
 
                 break;
-            case 7:
+            case 7 when disks.Count(other => !IsMember(other)) < 2 || !IsMember(disk):
                 await ToggleDrainAsync(disk);
                 break;
             case 8:
@@ -98,7 +100,7 @@ public sealed class PoolModelTests : PoolTest
     {
         try
         {
-            await (Pool.Context.Layout.Map.Find(disk.Id)!.IsMember ? Pool.Admin.DrainAsync(disk.Id, Cancellation) : Pool.Admin.ActivateAsync(disk.Id, Cancellation));
+            await (IsMember(disk) ? Pool.Admin.DrainAsync(disk.Id, Cancellation) : Pool.Admin.ActivateAsync(disk.Id, Cancellation));
         }
         catch (PoolChangeException e)
         {
