@@ -67,6 +67,7 @@ requirements=(
     "command -v etcdctl|etcd-client"
     "test -x /usr/sbin/nginx|nginx"
     "command -v promtool|prometheus"
+    "ls /usr/lib/*/libisal.so.2|libisal2"
     "command -v gcc|gcc"
     "echo '#include <stdio.h>' | gcc -E - | grep -q printf|libc6-dev"
 )

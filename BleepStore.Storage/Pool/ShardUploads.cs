@@ -65,6 +65,8 @@ internal sealed class ShardUploads : IAsyncDisposable
             upload.Goal = goal;
         }
 
+        // A target is dropped only while it holds up the write, so a check that fell due earlier is skipped.
+        _isCheckDue = false;
         await using var registration = _progress.SignalOn(cancellationToken);
         while (Slowest() < goal)
         {
