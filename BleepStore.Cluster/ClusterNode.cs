@@ -165,6 +165,9 @@ internal sealed class ClusterNode : IAsyncDisposable
         return _storage;
     }
 
+    /// <summary>The disk pool, once it is open. Null with cloud storage.</summary>
+    public PoolObjectStorage? Pool { get; set; }
+
     /// <summary>Serves the local disks to peers, and returns the disks of all nodes. The result owns <paramref name="local"/>.</summary>
     public async Task<IDiskSet> ShareDisksAsync(IDiskSet local, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -78,7 +78,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             : volume;
 
     public static ConfigurationException SeveralVolumes(SourcedValue volume) => new(
-        $"{volume.Origin} = {volume.Value}: must be one local directory. BleepStore has no erasure coding; for redundancy, use RAID or a cluster (docs/cluster.md). "
+        $"{volume.Origin} = {volume.Value}: must be one local directory. For erasure coding, list the drives in storage.disks (docs/disks.md). "
         + "To copy data from MinIO, run bleepstore import.");
 
     private void AddKeys()

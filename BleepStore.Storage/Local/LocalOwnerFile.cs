@@ -9,19 +9,27 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
 {
     private readonly string _path = Path.Join(root.Path, IOwnerFile.Name);
 
-    public ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken)
+    public ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken) => ValueTask.FromResult(Read());
+
+    public ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken)
+    {
+        Write(content);
+        return ValueTask.CompletedTask;
+    }
+
+    public byte[]? Read()
     {
         using var file = root.FileSystem.OpenFile(_path, writable: false);
         if (file is null)
         {
-            return ValueTask.FromResult<byte[]?>(null);
+            return null;
         }
 
         var bytes = new byte[Math.Min(file.Length, IOwnerFile.MaximumBytes)];
-        return ValueTask.FromResult<byte[]?>(bytes[..file.Read(bytes, 0)]);
+        return bytes[..file.Read(bytes, 0)];
     }
 
-    public ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken)
+    public void Write(byte[] content)
     {
         // If the disk was unmounted, the temporary directory is missing and nothing is written to the mount point.
         var temporary = Path.Join(root.Temporary, IOwnerFile.Name);
@@ -43,6 +51,5 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
 
         using var directory = root.FileSystem.OpenDirectory(root.Path);
         directory.Sync();
-        return ValueTask.CompletedTask;
     }
 }

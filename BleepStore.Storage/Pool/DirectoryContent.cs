@@ -45,6 +45,10 @@ internal sealed record DirectoryContent(string RealPath)
         }
     }
 
+    /// <summary>Returns the reason why the directories cannot all be disks, or null if they can.</summary>
+    public static string? FindOverlap(IReadOnlyList<(string Path, string RealPath)> directories)
+        => directories.SelectMany((first, index) => directories.Skip(index + 1).Select(second => FindOverlap(first, second))).OfType<string>().FirstOrDefault();
+
     /// <summary>Returns the reason why two directories cannot both be disks, or null if they can.</summary>
     public static string? FindOverlap((string Path, string RealPath) first, (string Path, string RealPath) second)
         => first.Path == second.Path ? $"{first.Path} is listed twice. List each disk once."

@@ -12,7 +12,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     /// <exception cref="ForeignStoreException">The list names existing disks of another store, so the metadata is probably missing.</exception>
     public static ImmutableArray<KnownDisk> ReadList(LocalDiskSettings settings)
     {
-        if (settings.ListPath is not { } path || KnownDisks.Read(settings.FileSystemOf(path), path) is not { Disks.IsDefault: false } list)
+        if (settings.ListPath is not { } path || KnownDisks.Read(settings.FileSystemOf(path), path) is not { } list)
         {
             return [];
         }
@@ -54,7 +54,9 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         await OpenAsync(known, cancellationToken);
         if (!mounts.Directories.Any(directory => directory.IsOnline))
         {
-            throw Rejection("None of the disks is usable.", mounts.Directories, directory => directory.Problem);
+            var remedy = settings.Node.Length == 0 ? "restore a backup, or run 'bleepstore storage claim --offline --force'" : $"delete {settings.ListPath}";
+            throw Rejection(
+                $"None of the disks is usable. If they are all permanently lost, {remedy} to continue with empty ones.", mounts.Directories, directory => directory.Problem);
         }
     }
 
@@ -68,7 +70,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         foreach (var directory in mounts.Directories.Where(directory => !directory.IsConfigured))
         {
             var hasMoved = known.Where(disk => disk.Path == directory.Path).All(disk => configured.Exists(content => content.Identity?.Id == disk.Id));
-            if (configured.Exists(content => content.RealPath == directory.Content.RealPath) || (hasMoved && directory.Content.Identity is null))
+            var holdsAnother = directory.Content.Identity is { } identity && !configured.Exists(content => content.Identity?.Id == identity.Id);
+            if (configured.Exists(content => content.RealPath == directory.Content.RealPath) || (hasMoved && !holdsAnother))
             {
                 mounts.Remove(directory);
             }
@@ -77,8 +80,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     private void RejectOverlaps()
     {
-        var paths = mounts.Directories.Select(directory => (directory.Path, directory.Content.RealPath)).ToList();
-        if (paths.SelectMany((first, index) => paths.Skip(index + 1).Select(second => DirectoryContent.FindOverlap(first, second))).OfType<string>().FirstOrDefault() is { } overlap)
+        if (DirectoryContent.FindOverlap([.. mounts.Directories.Select(directory => (directory.Path, directory.Content.RealPath))]) is { } overlap)
         {
             throw new PoolChangeException(overlap);
         }

@@ -22,13 +22,22 @@ internal sealed record KnownDisks(int Format, string StoreId, ImmutableArray<Kno
 
     /// <summary>Returns null if the file does not exist.</summary>
     /// <exception cref="InvalidDataException">The file is corrupt or from a newer release.</exception>
-    public static KnownDisks? Read(IFileSystem fileSystem, string path) => DiskFiles.Read(fileSystem, path, DiskJson.Default.KnownDisks);
+    public static KnownDisks? Read(IFileSystem fileSystem, string path) => DiskFiles.Read(fileSystem, path, DiskJson.Default.KnownDisks) switch
+    {
+        null => null,
+        var list when list.Disks.IsDefault || list.Disks.Any(disk => disk?.Path is not { Length: > 0 }) => throw new InvalidDataException($"{path} is corrupt: a disk has no path."),
+        var list => list.WithPaths(disk => Path.TrimEndingDirectorySeparator(Path.GetFullPath(disk, Path.GetDirectoryName(path)!))),
+    };
 
     public void Write(IFileSystem fileSystem, string path)
     {
-        fileSystem.CreateDirectory(Path.GetDirectoryName(path)!);
-        DiskFiles.Write(fileSystem, path, this, DiskJson.Default.KnownDisks);
+        // A disk inside the data directory moves with it, and a copy of the data directory must not use the original's disk.
+        var directory = Path.GetDirectoryName(path)!;
+        fileSystem.CreateDirectory(directory);
+        DiskFiles.Write(fileSystem, path, WithPaths(disk => DiskDevice.Contains(directory, disk) ? Path.GetRelativePath(directory, disk) : disk), DiskJson.Default.KnownDisks);
     }
+
+    private KnownDisks WithPaths(Func<string, string> convert) => this with { Disks = [.. Disks.Select(disk => disk with { Path = convert(disk.Path) })] };
 }
 
 /// <summary>Reads and atomically writes the JSON files that describe disks.</summary>

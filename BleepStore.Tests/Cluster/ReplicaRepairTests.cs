@@ -243,10 +243,8 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
         await ShouldBeIntactAsync(1);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Repair_and_scrub_continue_past_a_replica_that_cannot_be_written(bool isScrub)
+    [Fact]
+    public async Task Repair_continues_past_a_replica_that_cannot_be_written()
     {
         await StartAsync();
         var (storage, missing) = (_nodes.Storages[0], FileOn(0));
@@ -259,24 +257,13 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
         _blob = await _nodes.Stores[1].Storage.WriteAsync(new BlobAddress("", "", new BlobId(0, 1, 2)), new TestSource(Length), Length, Token);
         await CommitAsync();
 
-        if (isScrub)
-        {
-            var run = new CheckRun("scrub", DateTimeOffset.UnixEpoch);
-            var scrubber = new Scrubber(_metadata, new ObjectReader(_metadata, storage), new ReaderRegistry(), TimeProvider.System, storage);
-            await scrubber.RunAsync(new ScrubSettings(), run, _ => { }, Token);
-            run.GetTotals().Skipped.ShouldBe(1);
-        }
-        else
-        {
-            RunRepair(0);
-        }
-
+        RunRepair(0);
         await TestTimeout.UntilAsync(() => storage.Healer.Fetched == 1);
         await ShouldBeIntactAsync(0);
         storage.IsRepairing.ShouldBeTrue();
 
         Directory.Delete(blocked);
-        (isScrub ? RunRepair(0) : storage.Repair).RequestPass();
+        storage.Repair.RequestPass();
         await TestTimeout.UntilAsync(() => File.Exists(missing) && !storage.IsRepairing);
     }
 

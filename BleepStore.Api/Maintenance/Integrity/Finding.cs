@@ -47,6 +47,9 @@ internal enum FindingKind
 
     /// <summary>A blob that the metadata does not reference. This is not corruption, and a repair does not delete the blob.</summary>
     BlobOrphan,
+
+    /// <summary>A blob is readable, but some of its shards are corrupt or missing and have not been repaired yet.</summary>
+    ShardDamaged,
 }
 
 /// <summary>The finding codes used in CLI and API output.</summary>
@@ -67,6 +70,7 @@ internal static class FindingCodes
         FindingKind.BucketMissing => "bucket-missing",
         FindingKind.CountersWrong => "counters-wrong",
         FindingKind.BlobOrphan => "blob-orphan",
+        FindingKind.ShardDamaged => "shard-damaged",
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown finding kind."),
     };
 }

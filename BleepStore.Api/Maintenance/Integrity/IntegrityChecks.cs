@@ -1,8 +1,8 @@
 using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Rules.Content;
-using BleepStore.Cluster.Blobs;
 using BleepStore.Metadata;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
@@ -20,7 +20,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     private readonly TimeProvider _time;
     private readonly CorruptionCounters _corruption;
     private readonly ILogger<IntegrityChecks> _logger;
-    private readonly ReplicatedObjectStorage? _replicas;
+    private readonly PoolObjectStorage? _pool;
     private long _errorsAtScrubStart;
     private long _clearedErrors;
 
@@ -34,9 +34,9 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         TimeProvider time,
         ILogger<IntegrityChecks> logger,
         ScrubProgress? progress = null,
-        ReplicatedObjectStorage? replicas = null)
+        PoolObjectStorage? pool = null)
     {
-        (Progress, _replicas) = (progress ?? new ScrubProgress(path: null, time), replicas);
+        (Progress, _pool) = (progress ?? new ScrubProgress(path: null, time), pool);
         (_metadata, _storage, _reader, _readers, _boot) = (metadata, storage, reader, readers, boot);
         (_corruption, _time, _logger) = (corruption, time, logger);
         Scrub = new CheckSlot("scrub", finding => OnFinding(finding, CorruptionSource.Scrub), OnCompleted, time);
@@ -49,8 +49,8 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
     public ScrubProgress Progress { get; }
 
-    /// <summary>True if a scrub covers only this cluster node's replicas, so that every node must run its own.</summary>
-    public bool IsScrubPerNode => _replicas is not null;
+    /// <summary>True if a scrub covers only this node's shards, so that every node must run its own.</summary>
+    public bool IsScrubPerNode => _pool is not null;
 
     /// <summary>The time of the last complete scrub, if known.</summary>
     public DateTimeOffset? LastScrubbed => Progress.CompletedAt;
@@ -81,7 +81,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
         try
         {
-            await new Scrubber(_metadata, _reader, _readers, _time, _replicas).RunAsync(settings, run, Progress.Advance, cancellationToken);
+            await new Scrubber(_metadata, _reader, _readers, _time, _pool).RunAsync(settings, run, Progress.Advance, cancellationToken);
             Progress.Complete();
         }
         finally

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using BleepStore.Api.Rules.Content;
-using BleepStore.Cluster.Blobs;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
@@ -17,10 +17,12 @@ internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums
 /// Reads and verifies all blobs in ID order, then all inline bodies (object data stored in the metadata), and reports corrupt objects. Only
 /// the current batch of blobs is pinned against garbage collection. Unreferenced blobs are skipped.
 /// </summary>
-/// <param name="replicas">The storage of a cluster node, which verifies and repairs only its own replicas. Null for other servers.</param>
-internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, ReaderRegistry readers, TimeProvider time, ReplicatedObjectStorage? replicas = null)
+/// <param name="pool">The disk pool, of which only this node's shards are verified and repaired. Null for other storage.</param>
+internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, ReaderRegistry readers, TimeProvider time, PoolObjectStorage? pool = null)
 {
     private const int OwnersPerPage = 500;
+
+    private readonly ShardScrub? _shards = pool is null ? null : new ShardScrub(pool);
 
     /// <summary>Runs the scrub to completion.</summary>
     /// <param name="onCheckpoint">Invoked after each blob with a position from which a later scrub can resume.</param>
@@ -33,6 +35,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         var readAhead = new MetadataReadAhead(metadata, isFsck: false);
         var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle);
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
+        run.Limitation = _shards?.FindLimitation() is { } offline ? string.Join("; ", new[] { run.Limitation, offline }.OfType<string>()) : run.Limitation;
         run.Begin("bytes", settings.After is null ? expected : 0);
         for (var after = settings.After; ;)
         {
@@ -40,7 +43,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
             await foreach (var (owner, owned) in PinAsync(page, segments, cancellationToken))
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                if (owned is not null && replicas?.IsAssigned(new BlobId(owner.BlobId)) != false)
+                if (owned is not null && _shards?.Covers(BlobWriter.ToBlob(owned.Segment)) != false)
                 {
                     run.CountRecord();
                     run.CountBlob();
@@ -89,42 +92,20 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         OwnedSegment owned, ScrubSettings settings, SegmentProbe probe, Throttle throttle, CheckRun run, CancellationToken cancellationToken)
     {
         var digests = settings.WithChecksums ? owned.Digests : null;
-        if (replicas is null)
+        if (_shards is null)
         {
             return await ProbeAsync();
         }
 
-        // Verify the local replica directly. A normal read would hide its corruption by failing over to a peer.
-        var outcome = await replicas.Healer.HealAsync(new BlobId(owned.Segment.BlobId), isRequired: true, OnReadAsync, cancellationToken);
-        if (outcome == HealOutcome.Deferred)
-        {
-            // Leave the blob to background repair. The node reports itself as degraded until the repair succeeds.
-            replicas.Repair.RequestPass();
-            run.CountSkipped();
-            return null;
-        }
+        var blob = BlobWriter.ToBlob(owned.Segment);
+        var (bytes, damaged, isInDoubt) = await _shards.VerifyAsync(blob, cancellationToken);
+        await throttle.WaitAsync(bytes, cancellationToken);
 
-        if (outcome == HealOutcome.NoSource)
-        {
-            // Request a repair pass, which counts the blob as lost unless it has since been deleted.
-            replicas.Repair.RequestPass();
-        }
-
-        var error = settings.WithChecksums || outcome == HealOutcome.NoSource ? await ProbeAsync() : null;
-        return error ?? outcome switch
-        {
-            HealOutcome.Fetched => new SegmentError(FindingKind.BlobMissing, "this node had no replica", IsRepaired: true),
-            HealOutcome.Replaced => new SegmentError(FindingKind.BlobDamaged, "this node's replica was corrupt", IsRepaired: true),
-            _ => (SegmentError?)null,
-        };
+        // Progress is measured in object data, which ProbeAsync counts itself.
+        var isProbed = settings.WithChecksums || isInDoubt;
+        run.CountBytes(isProbed ? 0 : blob.Length);
+        return (isProbed ? await ProbeAsync() : null) ?? (damaged > 0 ? await _shards.RepairAsync(blob.Id, damaged, cancellationToken) : null);
 
         ValueTask<SegmentError?> ProbeAsync() => probe.ProbeWholeAsync(owned.Segment, owned.Encryption, digests, run, cancellationToken);
-
-        ValueTask OnReadAsync(int bytes)
-        {
-            // When S3 checksums are verified, ProbeAsync also reads and counts these bytes, so do not count them here.
-            run.CountBytes(settings.WithChecksums ? 0 : bytes);
-            return throttle.WaitAsync(bytes, cancellationToken);
-        }
     }
 }

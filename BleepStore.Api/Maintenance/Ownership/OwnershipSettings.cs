@@ -15,6 +15,9 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
     /// <summary>In a cluster with local disks, the id of the node whose replicas this storage holds; otherwise, null.</summary>
     public string? ReplicaOf { get; init; }
 
+    /// <summary>Returns true while some of the node's disks are offline. The latest token may then be on those disks only.</summary>
+    public Func<bool> HasOfflineDisks { get; init; } = static () => false;
+
     /// <summary>The embedded database that is being converted to a cluster during this start.</summary>
     public DatabaseIdentity? Predecessor { get; init; }
 
@@ -63,7 +66,7 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
     /// date.
     /// </summary>
     public bool Accepts(OwnershipToken token, OwnershipToken[] accepted)
-        => accepted.Contains(token) || (ReplicaOf is not null && IsOlder(token, accepted));
+        => accepted.Contains(token) || (IsOlder(token, accepted) && (ReplicaOf is not null || HasOfflineDisks()));
 
     private static bool IsOlder(OwnershipToken token, OwnershipToken[] accepted) => accepted.Length > 0 && token.Generation < accepted[0].Generation;
 }

@@ -41,13 +41,16 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     /// <summary>The buffer sizes of the local backend with its default settings.</summary>
     public static BufferSizes Local { get; } = new(Storage.Local.BlobWriter.BufferSize, Storage.Local.BlobLayout.FrameSize);
 
+    /// <summary>The most that the disk pool buffers for one read, in addition to <see cref="ReadBytes"/>. A short read buffers no more than its length.</summary>
+    public long ShardReadBytes { get; init; }
+
     public MemoryDemand ForUpload(long length, bool isHttp2) => ForBody(length, Math.Min(length, WriteBytes) + EncryptionBytes, isHttp2);
 
     public MemoryDemand ForCopy(long length)
-        => new(Math.Min(length, WriteBytes) + ReadBytes + EncryptionBytes, ExemptBytes, length <= SmallBytes ? SmallShare : UploadShare);
+        => new(Math.Min(length, WriteBytes) + ReadBytes + Math.Min(length, ShardReadBytes) + EncryptionBytes, ExemptBytes, length <= SmallBytes ? SmallShare : UploadShare);
 
     public MemoryDemand ForDownload(long length)
-        => new(Math.Min(length, ResponseBytes) + ReadBytes, ExemptBytes, length <= SmallBytes ? SmallShare : DownloadShare);
+        => new(Math.Min(length, ResponseBytes) + ReadBytes + Math.Min(length, ShardReadBytes), ExemptBytes, length <= SmallBytes ? SmallShare : DownloadShare);
 
     public static MemoryDemand ForDocument(long length, bool isHttp2)
         => ForBody(length, DocumentCopies * Math.Min(length, S3Limits.MaxCompleteXmlBytes), isHttp2);

@@ -6,6 +6,7 @@ using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Server.RootKeys;
 using BleepStore.Metadata;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.CommandLine;
 
@@ -63,7 +64,7 @@ internal static class CheckCommand
             var (reader, readers) = (new ObjectReader(store.Metadata, store.Storage, keys), new ReaderRegistry());
             if (arguments.Scrub is { } scrub)
             {
-                await new Scrubber(store.Metadata, reader, readers, time).RunAsync(scrub, run, _ => { }, stop);
+                await new Scrubber(store.Metadata, reader, readers, time, store.Storage as PoolObjectStorage).RunAsync(scrub, run, _ => { }, stop);
             }
             else
             {

@@ -18,26 +18,26 @@ internal sealed class CommonOptions
         HelpName = "DIR",
     };
 
-    private readonly Argument<string?> _folder = new("DIR")
+    private readonly Argument<string[]> _folders = new("DIR")
     {
-        Description = "Same as --data",
-        Arity = ArgumentArity.ZeroOrOne,
+        Description = "One directory is the same as --data. Several are the disks for object data (setting: storage.disks)",
+        Arity = ArgumentArity.ZeroOrMore,
     };
 
     public IEnumerable<Option> All => [_config, _data];
 
-    /// <summary>Adds the data directory as a positional argument.</summary>
+    /// <summary>Adds the data directory or the disks as positional arguments.</summary>
     public void AddDirectoryArgument(Command command)
     {
-        command.Arguments.Add(_folder);
+        command.Arguments.Add(_folders);
         command.Validators.Add(result =>
         {
             // The parser would otherwise bind an unknown option to this argument.
-            if (result.GetValue(_folder) is ['-', ..] unknown)
+            if (Array.Find(result.GetValue(_folders) ?? [], folder => folder.StartsWith('-')) is { } unknown)
             {
                 result.AddError($"Unrecognized command or argument '{unknown}'.");
             }
-            else if (result.GetValue(_folder) is { } folder && result.GetValue(_data) is { } data && folder != data)
+            else if (result.GetValue(_folders) is [var folder] && result.GetValue(_data) is { } data && folder != data)
             {
                 result.AddError($"The data directory is specified twice: {folder} and --data {data}.");
             }
@@ -51,9 +51,15 @@ internal sealed class CommonOptions
     public Dictionary<string, SourcedValue> GetOverrides(ParseResult parsed)
     {
         var flags = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase);
-        if ((parsed.GetValue(_data) ?? parsed.GetValue(_folder)) is { } data)
+        var folders = parsed.GetValue(_folders) ?? [];
+        if ((parsed.GetValue(_data) ?? (folders is [var folder] ? folder : null)) is { } data)
         {
             flags["data"] = new(data, "--data");
+        }
+
+        foreach (var (index, disk) in (folders.Length > 1 ? folders : []).Index())
+        {
+            flags[$"storage:disks:{index}"] = new(disk, _folders.Name);
         }
 
         return flags;

@@ -9,6 +9,7 @@ using BleepStore.Api.Server.RootKeys;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.CommandLine;
 
@@ -82,7 +83,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         await using var metadata = await OpenMetadataAsync(options.Metadata, environment, isDryRun, cancellationToken);
         await MarkedRestoreTarget.RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
         await RequireNoServersAsync(metadata, environment.Time, cancellationToken);
-        await using var storage = export.StoreId is null ? null : await TryOpenStorageAsync(options, export.StoreId, environment, cancellationToken);
+        await using var emptyMetadata = new MemoryMetadataStore();
+        await using var storage = export.StoreId is null ? null : await TryOpenStorageAsync(options, export.StoreId, emptyMetadata, environment, cancellationToken);
 
         var hasRootKey = File.Exists(options.RootKeyPath) || !string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, cli.Environment));
         var rootKey = hasRootKey ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : export.RootKey;
@@ -157,20 +159,29 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
     /// Opens the exported store's storage read-only. Warns and returns null if the storage is unavailable, for example because the object data has
     /// not been copied yet.
     /// </summary>
-    private async Task<IObjectStorage?> TryOpenStorageAsync(BleepStoreOptions options, string storeId, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private async Task<IObjectStorage?> TryOpenStorageAsync(
+        BleepStoreOptions options, string storeId, IMetadataStore emptyMetadata, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var reason = "The configured storage does not hold the exported store's data.";
-        if (options.Cluster is null && options.Storage.Backend != StorageBackend.Memory && (options.Storage.Directory is null || Path.Exists(options.Storage.Location)))
+        var hasPool = new DiskLocations(options).HasPool;
+        if (options.Cluster is null && options.Storage.Backend != StorageBackend.Memory && (hasPool || options.Storage.Directory is null || Path.Exists(options.Storage.Location)))
         {
             try
             {
-                await using var storageFactory = await StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);
-                if (storageFactory.StoreId == storeId)
+                // With empty metadata, the pool reads a blob only at the exported locator, and does not follow it to where the database has moved it.
+                var request = new PoolStorageFactory.Request(options, emptyMetadata, DiskAccess.ReadOnly, environment) { StoreId = storeId };
+                await using var storageFactory = await PoolStorageFactory.TryAcquireAsync(request, cancellationToken)
+                    ?? await StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);
+                if (storageFactory is PoolStorageFactory { Disks.Unusable: [var offline, ..] })
                 {
-                    return storageFactory.Open();
+                    reason = $"Disk {offline.Path} is offline.";
+                }
+                else if (storageFactory.StoreId == storeId)
+                {
+                    return await storageFactory.OpenAsync(cancellationToken);
                 }
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or StartException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or StartException or PoolChangeException)
             {
                 reason = e.Message;
             }

@@ -74,18 +74,12 @@ internal static class ConfigurationLoader
             Limits = LimitsOptions.Read(settings),
             Lifecycle = LifecycleOptions.Read(settings),
             Queue = QueueOptions.Read(settings, environment),
-            Scrub = ScrubSection.Read(settings, hasReplicas: cluster is not null && !storage.IsRemote),
+            Scrub = ScrubSection.Read(settings, hasReplicas: (cluster is not null && !storage.IsRemote) || storage.Disks.Length > 1),
             Backup = BackupSection.Read(settings),
             Observability = ObservabilityOptions.Read(settings),
             Logging = LoggingOptions.Read(settings),
             Console = ConsoleOptions.Read(settings),
         };
-        if (cluster is not null)
-        {
-            // Packs (files that hold many small blobs) are disabled in a cluster, because a blob's offset in a pack is valid on only one node.
-            options = options with { Storage = options.Storage with { LocalPackThreshold = 0 } };
-        }
-
         options = options with { Deletion = DeletionOptions.Read(settings, options) };
         settings.RejectUnknown();
         ConfigurationValidator.Check(options, settings);

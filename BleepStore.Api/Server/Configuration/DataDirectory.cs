@@ -91,8 +91,8 @@ internal sealed class DataDirectory
 
     private static bool ContainsStore(string folder) => File.Exists(Path.Join(folder, DatabaseName)) || Directory.Exists(Path.Join(folder, ObjectsName));
 
-    // The shell does not expand a tilde in --data=~/x or in a configuration file.
-    private static string ExpandHome(string path)
+    /// <summary>Expands a leading tilde, which the shell does not do in <c>--data=~/x</c> or in a configuration file.</summary>
+    public static string ExpandHome(string path)
         => path == "~" || path.StartsWith("~/", StringComparison.Ordinal)
             ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[1..])
             : path;

@@ -110,6 +110,33 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         static string[] Split(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     }
 
+    /// <summary>
+    /// Reads a list of paths from the one source with the highest precedence, so that sources are never merged. Only a single string is split at
+    /// commas, because a path in a sequence may contain one.
+    /// </summary>
+    public ImmutableArray<string> ReadPaths(string key)
+    {
+        _known.Add(Pattern(key));
+        _known.Add(Pattern(key) + ".*");
+        var section = PathOf(key);
+        foreach (var provider in configuration.Providers.Reverse())
+        {
+            var entries = configuration.GetSection(section).GetChildren().Select(child => child.Path).Prepend(section)
+                .Select(path => (Path: path, Value: provider.TryGet(path, out var value) ? value : null)).Where(entry => entry.Value is not null).ToList();
+            if (entries.Count > 0)
+            {
+                ImmutableArray<string> paths = entries[0].Path == section
+                    ? [.. entries[0].Value!.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)]
+                    : [.. entries.Select(entry => entry.Value!)];
+                _effective.Add(new(key, string.Join(',', paths), (provider as ISettingOrigin)?.OriginOf(entries[0].Path), IsSecret: false));
+                return paths;
+            }
+        }
+
+        _effective.Add(new(key, "", Origin: null, IsSecret: false));
+        return [];
+    }
+
     /// <summary>Reads a section whose keys the user chooses. Keys are returned in lowercase, with nested keys joined by dots.</summary>
     /// <remarks>Underscores also become dots, because environment variables cannot contain dots. Later sources override earlier ones.</remarks>
     public Dictionary<string, string> ReadMap(string key, bool isSecret)

@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Local.Packs;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Configuration;
 
@@ -27,6 +29,11 @@ internal sealed record StorageOptions
     /// <summary>The root directory of the <c>local</c> backend.</summary>
     public required string LocalRoot { get; init; }
 
+    /// <summary>The absolute paths of the configured disks. If there are any, <see cref="LocalRoot"/> is used only if it is among them.</summary>
+    public ImmutableArray<string> Disks { get; init; } = [];
+
+    public PoolOptions Pool { get; init; } = new();
+
     /// <summary>The maximum size in bytes of a blob stored in a pack (a file that holds many small blobs). Zero disables packs.</summary>
     public required long LocalPackThreshold { get; init; }
 
@@ -51,10 +58,10 @@ internal sealed record StorageOptions
     /// <summary>True if a cloud provider holds the blobs.</summary>
     public bool IsRemote => Backend is StorageBackend.Aws or StorageBackend.Azure or StorageBackend.Gcp;
 
-    /// <summary>The object data directory of the <c>local</c> or <c>sqlite</c> backend. Null for other backends.</summary>
+    /// <summary>The object data directory of the <c>local</c> or <c>sqlite</c> backend. Null for other backends, and if disks are listed.</summary>
     public string? Directory => Backend switch
     {
-        StorageBackend.Local => Path.GetFullPath(LocalRoot),
+        StorageBackend.Local when Disks.IsEmpty => Path.GetFullPath(LocalRoot),
         StorageBackend.Sqlite => Path.GetDirectoryName(Path.GetFullPath(SqlitePath)),
         _ => null,
     };
@@ -62,7 +69,7 @@ internal sealed record StorageOptions
     /// <summary>The storage location for display.</summary>
     public string Location => Backend switch
     {
-        StorageBackend.Local => Path.TrimEndingDirectorySeparator(Path.GetFullPath(LocalRoot)),
+        StorageBackend.Local => Disks.IsEmpty ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(LocalRoot)) : string.Join(", ", Disks),
         StorageBackend.Memory => "memory",
         StorageBackend.Sqlite => Path.GetFullPath(SqlitePath),
         StorageBackend.Azure => Azure.ToString(),
@@ -90,6 +97,8 @@ internal sealed record StorageOptions
         {
             Backend = backend,
             LocalRoot = folder.ReadObjectsPath(isUsed: backend == StorageBackend.Local),
+            Disks = DiskOptions.ReadDisks(settings, backend),
+            Pool = DiskOptions.ReadPool(settings, backend),
             LocalPackThreshold = settings.Read(
                 "storage.local.pack_threshold", PackOptions.DefaultThreshold, SettingTypes.Size(0, PackOptions.MaximumThreshold)),
             SqlitePath = folder.ReadBlobsPath(isUsed: backend == StorageBackend.Sqlite),

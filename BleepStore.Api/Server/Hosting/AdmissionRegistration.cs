@@ -1,18 +1,18 @@
 using BleepStore.Api.Pipeline.Admission;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Storage.Gateways;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>Registers the configured memory budget and rate limits.</summary>
 internal static class AdmissionRegistration
 {
-    private const int Replicas = 3;
-
-    public static IServiceCollection AddAdmission(this IServiceCollection services, BleepStoreOptions options, TimeProvider time)
+    /// <param name="code">The code of the disk pool, or null without a pool.</param>
+    public static IServiceCollection AddAdmission(this IServiceCollection services, BleepStoreOptions options, ErasureCode? code, TimeProvider time)
     {
         services.AddSingleton(new MemoryBudget(options.Limits.RequestMemory is > 0 and var bytes ? bytes : MemoryBudget.DefaultLimitBytes, time));
-        services.AddSingleton(BufferSizesOf(options));
+        services.AddSingleton(BufferSizesOf(options, code));
         if (options.Limits.Rates.IsEnabled)
         {
             services.AddSingleton(_ => new RateLimits(options.Limits.Rates));
@@ -21,7 +21,7 @@ internal static class AdmissionRegistration
         return services;
     }
 
-    private static BufferSizes BufferSizesOf(BleepStoreOptions options)
+    private static BufferSizes BufferSizesOf(BleepStoreOptions options, ErasureCode? code)
     {
         if (options.Storage.Backend is not (StorageBackend.Local or StorageBackend.Memory))
         {
@@ -29,9 +29,18 @@ internal static class AdmissionRegistration
             return new BufferSizes(2L * BlobUpload.DefaultPartSize, options.Storage.Naming == ObjectNaming.Key ? PlainFormat.ChunkSize : FrameLayout.FrameSize);
         }
 
-        // A node reserves no memory for incoming replicas, because nodes that wait for each other's memory could deadlock. Instead, the node that
-        // receives an upload reserves memory for all replicas. If load is evenly spread, this extra reservation covers the node's incoming replicas.
         var writeBytes = Math.Max(BufferSizes.Local.WriteBytes, options.Storage.LocalPackThreshold);
-        return BufferSizes.Local with { WriteBytes = options.Cluster is null ? writeBytes : Replicas * writeBytes };
+        if (code is not { Width: var width, Data: var data })
+        {
+            return BufferSizes.Local with { WriteBytes = writeBytes };
+        }
+
+        // A node reserves no memory for incoming shards, because nodes that wait for each other's memory could deadlock. Instead, the node that
+        // receives an upload reserves memory for all shards. If load is evenly spread, this extra reservation covers the node's incoming shards.
+        return BufferSizes.Local with
+        {
+            WriteBytes = ShardWriter.MaxBufferBytes + (width * writeBytes),
+            ShardReadBytes = data * (DiskReadStream.BufferSize + BufferSizes.Local.ReadBytes),
+        };
     }
 }

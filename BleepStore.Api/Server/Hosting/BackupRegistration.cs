@@ -35,15 +35,16 @@ internal static class BackupRegistration
 
     /// <summary>
     /// Returns the value for <see cref="BackupRunner.Location"/>. A cluster uses a fixed value, because each node may have a different storage path.
+    /// The value ignores the list of disks, which changes over the life of a store.
     /// </summary>
     public static string LocationOf(BleepStoreOptions options)
-        => options.Cluster is null ? $"{options.Metadata.Location}, {options.Storage.Location}" : "cluster";
+        => options.Cluster is null ? $"{options.Metadata.Location}, {(options.Storage with { Disks = [] }).Location}" : "cluster";
 
     /// <summary>Opens a target to back up to.</summary>
     /// <exception cref="BackupTargetException">The name is invalid, or the folder overlaps the storage directory.</exception>
     public static IBackupTarget OpenTarget(string name, BleepStoreOptions options, Func<S3Access> access)
     {
-        BackupTargets.RequireNoOverlap(name, options.Storage.LocalRoot);
+        BackupTargets.RequireNoOverlap(name, new DiskLocations(options).All);
         return BackupTargets.Open(name, access);
     }
 }

@@ -6,6 +6,7 @@ using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.AccessLogs;
 using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Api.Maintenance.Pool;
 using BleepStore.Api.Minio;
 using BleepStore.Api.Pipeline;
 using BleepStore.Api.Pipeline.Audit;
@@ -200,7 +201,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         services.AddStore(store, options, environment);
         services.AddSingleton(options.Encryption.ToSettings());
         services.AddSingleton(options.Queue);
-        services.AddAdmission(options, environment.Time);
+        services.AddAdmission(options, store.Pool?.Status.Code, environment.Time);
         services.AddS3(new S3Settings(
             options.Server.Region, options.Server.Domains, options.Server.MaxObjectSize, options.Limits.UploadLease, options.Auth.SignatureV2)
         {
@@ -221,6 +222,11 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             {
                 services.Remove(service);
             }
+        }
+
+        if (store.Pool is not null)
+        {
+            services.AddHostedService<PoolMaintenance>();
         }
 
         if (environment.OwnsProcess)

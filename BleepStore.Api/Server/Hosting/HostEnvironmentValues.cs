@@ -3,6 +3,7 @@ using BleepStore.Api.Server.RootKeys;
 using BleepStore.Cluster;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Hosting;
 
@@ -27,6 +28,9 @@ internal sealed record HostEnvironmentValues
 
     /// <summary>An optional callback that runs last to add or replace services.</summary>
     public Action<IServiceCollection>? ConfigureServices { get; init; }
+
+    /// <summary>Adjusts the settings of the node's disks, for example to inject faults.</summary>
+    public Func<LocalDiskSettings, LocalDiskSettings> ConfigureDisks { get; init; } = static settings => settings;
 
     /// <summary>An optional callback that replaces console logging.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }

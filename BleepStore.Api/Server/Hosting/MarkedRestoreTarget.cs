@@ -4,6 +4,7 @@ using BleepStore.Api.Server.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Hosting;
 
@@ -31,7 +32,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
         }
 
         // Check the storage first. Otherwise a rejected restore would leave an empty database that has the store ID of the existing data.
-        await RequireEmptyStorageAsync(options.Storage, environment, cancellationToken);
+        await RequireEmptyStorageAsync(options, environment, cancellationToken);
         var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
         StorageFactory? storageFactory = null;
         try
@@ -44,10 +45,10 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
                     ExitCodes.StoreUnavailable, $"A store already exists at {options.Metadata.Location}. Restore to an empty location, or remove the existing store.");
             }
 
+            storageFactory = await new StoragePairing(options, metadata, environment).OpenAsync(DiskAccess.Serve, cancellationToken);
             var mark = await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, RootHighestBoot = 0 }, cancellationToken);
-            storageFactory = await StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken);
             await storageFactory.ClaimAsync(storeId, await BeginBootAsync(metadata, highestBoot, cancellationToken), cancellationToken);
-            return new MarkedRestoreTarget(metadata, storageFactory.Open(), mark);
+            return new MarkedRestoreTarget(metadata, await storageFactory.OpenAsync(cancellationToken), mark);
         }
         catch
         {
@@ -73,16 +74,20 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
     public override async Task FinishAsync()
         => await Metadata.ExecuteAsync(new MarkBootSwept { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, Boot = _markerBoot }, CancellationToken.None);
 
-    private static async Task RequireEmptyStorageAsync(StorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static async Task RequireEmptyStorageAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
-        if (options.Backend == StorageBackend.Local)
+        if (options.Storage.Backend == StorageBackend.Local)
         {
-            LocalRestoreTarget.RequireEmpty(options.Location);
+            foreach (var directory in options.Storage.Disks.IsEmpty ? new DiskLocations(options).All : options.Storage.Disks)
+            {
+                LocalRestoreTarget.RequireEmpty(directory);
+            }
+
             return;
         }
 
-        await using var storageFactory = await StorageFactory.AcquireAsync(options, environment, cancellationToken);
-        await using var storage = storageFactory.Open();
+        await using var storageFactory = await StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken);
+        await using var storage = await storageFactory.OpenAsync(cancellationToken);
         if (storageFactory.StoreId is not null || await storage.ListAsync(cancellationToken).AnyAsync(cancellationToken))
         {
             throw new StartException(

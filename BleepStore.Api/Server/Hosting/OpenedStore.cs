@@ -2,6 +2,7 @@ using BleepStore.Api.Authentication.Identities;
 using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Maintenance;
 using BleepStore.Api.Maintenance.Background;
+using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Rules.Content;
 using BleepStore.Api.Server.Clustering;
@@ -12,6 +13,7 @@ using BleepStore.Api.Server.RootKeys;
 using BleepStore.Cluster;
 using BleepStore.Metadata;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace BleepStore.Api.Server.Hosting;
@@ -23,12 +25,22 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     /// <summary>The local cluster node; null outside a cluster.</summary>
     public ClusterNode? Cluster { get; init; }
 
+    /// <summary>The disk pool; null for a single directory outside a cluster, and for other backends.</summary>
+    public PoolObjectStorage? Pool => Storage as PoolObjectStorage;
+
+    /// <summary>This node's disks, which <see cref="Pool"/> owns; null without a pool.</summary>
+    public LocalDiskSet? Disks { get; init; }
+
+    /// <summary>The loggers of the pool, which opens before the server's loggers exist.</summary>
+    public ILoggerFactory? Loggers { get; init; }
+
     public StorageOwnership Ownership { get; init; } = StorageOwnership.Untracked(Metadata);
 
     public async ValueTask DisposeAsync()
     {
         await Storage.DisposeAsync();
         await Metadata.DisposeAsync();
+        Loggers?.Dispose();
         if (Cluster is not null)
         {
             await Cluster.DisposeAsync();
@@ -40,6 +52,9 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
 /// <param name="Boot">A placeholder whose number is higher than that of every real boot.</param>
 internal sealed record OfflineStore(IMetadataStore Metadata, IObjectStorage Storage, NodeBoot Boot, StorageOwnership Ownership) : IAsyncDisposable
 {
+    /// <summary>The disks of the pool; null without a pool.</summary>
+    public LocalDiskSet? Disks { get; init; }
+
     public async ValueTask DisposeAsync()
     {
         await Storage.DisposeAsync();
@@ -56,6 +71,14 @@ internal static class OpenedStoreRegistration
         services.AddSingleton(store);
         services.AddSingleton<IMetadataStore>(_ => new TracedMetadataStore(store.Metadata));
         services.AddSingleton<IObjectStorage>(_ => new TracedObjectStorage(store.Storage));
+        if (store is { Pool: { } pool, Disks: { } disks })
+        {
+            services.AddSingleton(pool);
+            services.AddSingleton(disks);
+            var directory = options.Server.IsReadOnly ? null : options.Cluster?.Directory ?? Path.GetDirectoryName(new DiskLocations(options).ListPath);
+            services.AddSingleton(_ => new ScrubProgress(directory is null ? null : Path.Join(directory, "scrub.json"), environment.Time));
+        }
+
         if (store.Cluster is { } node)
         {
             services.AddCluster(node, store.Storage, options.Cluster!, environment.Time);
@@ -84,7 +107,7 @@ internal static class OpenedStoreRegistration
         services.AddSingleton<ICredentialLookup, StoreCredentialLookup>();
         services.AddSingleton(FreeSpaceGuard.Create(
             store.Storage,
-            options.Storage.Directory,
+            store.Pool is null ? options.Storage.Directory : null,
             store.Metadata,
             options.Metadata.Directory,
             options.Storage.MinFree,

@@ -5,6 +5,7 @@ using BleepStore.Api.Server.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Hosting;
 
@@ -38,11 +39,11 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         options = options.AsStandalone();
         try
         {
-            return options is { Metadata.Engine: MetadataEngine.Sqlite, Storage.Backend: StorageBackend.Local }
+            return options is { Metadata.Engine: MetadataEngine.Sqlite, Storage.Backend: StorageBackend.Local } && !new DiskLocations(options).NeedsPool
                 ? await LocalRestoreTarget.AcquireAsync(options, storeId, highestBoot, cancellationToken)
                 : await MarkedRestoreTarget.AcquireAsync(options, environment, storeId, highestBoot, cancellationToken);
         }
-        catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException or IOException or UnauthorizedAccessException or PoolChangeException)
         {
             throw new StartException(ExitCodes.StoreUnavailable, $"Cannot open the restore target. {e.Message}", e);
         }

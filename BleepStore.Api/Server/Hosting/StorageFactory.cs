@@ -67,9 +67,9 @@ internal abstract class StorageFactory : IAsyncDisposable
     public virtual ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>Creates the storage, which takes ownership of the lock or client.</summary>
-    public abstract IObjectStorage Open();
+    public abstract ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken);
 
-    /// <summary>Releases the lock or client unless <see cref="Open"/> was called.</summary>
+    /// <summary>Releases the lock or client unless <see cref="OpenAsync"/> was called.</summary>
     public abstract ValueTask DisposeAsync();
 
     // Each provider has its own method so that its SDK is loaded only when used.
@@ -173,11 +173,11 @@ internal abstract class StorageFactory : IAsyncDisposable
             return ValueTask.CompletedTask;
         }
 
-        public override IObjectStorage Open()
+        public override ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken)
         {
             var storage = new LocalObjectStorage(root, environment.CrashPoints, packs, environment.Time);
             _isOpened = true;
-            return storage;
+            return ValueTask.FromResult<IObjectStorage>(storage);
         }
 
         public override ValueTask DisposeAsync()
@@ -193,7 +193,7 @@ internal abstract class StorageFactory : IAsyncDisposable
 
     private sealed class Memory(long? maxSize) : StorageFactory
     {
-        public override IObjectStorage Open() => new MemoryObjectStorage(maxSize);
+        public override ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken) => ValueTask.FromResult<IObjectStorage>(new MemoryObjectStorage(maxSize));
 
         public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
@@ -213,10 +213,10 @@ internal abstract class StorageFactory : IAsyncDisposable
         public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken)
             => storage.ClaimAsync(storeId, boot, cancellationToken);
 
-        public override IObjectStorage Open()
+        public override ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken)
         {
             _isOpened = true;
-            return storage;
+            return ValueTask.FromResult<IObjectStorage>(storage);
         }
 
         public override ValueTask DisposeAsync() => _isOpened ? ValueTask.CompletedTask : storage.DisposeAsync();

@@ -9,6 +9,8 @@ using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Api.Server.Hosting;
 
@@ -28,16 +30,16 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     /// <summary>True while a standalone store is being converted to a cluster.</summary>
     public bool IsClusterConversion { get; init; }
 
-    /// <summary>
-    /// Opens the storage with <paramref name="open"/>. Rejects storage that belongs to another store, or that is empty although the metadata
-    /// references blobs.
-    /// </summary>
-    public async Task<StorageFactory> OpenAsync(Func<ValueTask<StorageFactory>> open, CancellationToken cancellationToken)
+    /// <summary>Creates the logger of the disk pool, if the store has one.</summary>
+    public Func<ILogger> CreateLogger { get; init; } = static () => NullLogger.Instance;
+
+    /// <summary>Locks the storage. Rejects storage that belongs to another store, or that is empty although the metadata references blobs.</summary>
+    public async Task<StorageFactory> OpenAsync(DiskAccess access, CancellationToken cancellationToken)
     {
         var storage = options.Storage;
         var backends = await metadata.ListBackendsAsync(cancellationToken);
         var configured = storage.Backend.ToString().ToLowerInvariant();
-        if (backends.FirstOrDefault(backend => backend != configured) is { } other)
+        if (backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend).FirstOrDefault(backend => backend != configured) is { } other)
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
@@ -45,19 +47,31 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
                 + "Restore the setting, or use another metadata path for a new store.");
         }
 
-        // Local storage is checked before it is opened, because opening would create files in the mount point of an unmounted disk.
+        // A cluster node may start with empty disks only if a peer can refill them.
         var mustExist = !backends.IsEmpty && !AcceptsEmptyStorage && storage.Backend != StorageBackend.Memory;
-        if (mustExist && !storage.IsRemote && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
+        if (mustExist && Cluster is not null && !storage.IsRemote
+            && !await new DiskLocations(options).HasStoreAsync(cancellationToken) && !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
         {
-            if (Cluster is null || !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
-            {
-                throw EmptyStorage();
-            }
-
-            mustExist = false;
+            throw EmptyStorage();
         }
 
-        var storageFactory = await open();
+        var request = new PoolStorageFactory.Request(options, metadata, access, environment) { Cluster = Cluster, AcceptsEmptyStorage = AcceptsEmptyStorage, CreateLogger = CreateLogger };
+        if (await PoolStorageFactory.TryAcquireAsync(request, cancellationToken) is { } pool)
+        {
+            return pool;
+        }
+
+        RequireNoPool(usesPool: backends.Contains(Placement.BackendName), access);
+
+        // Local storage is checked before it is opened, because opening would create files in the mount point of an unmounted disk.
+        if (mustExist && !storage.IsRemote && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
+        {
+            throw EmptyStorage();
+        }
+
+        var storageFactory = access == DiskAccess.Serve
+            ? await StorageFactory.AcquireAsync(storage, environment, cancellationToken)
+            : await StorageFactory.AcquireForCheckAsync(storage, mayRepair: access == DiskAccess.Repair, environment, cancellationToken);
         Exception? error = storageFactory.StoreId is not { } present ? (mustExist ? EmptyStorage() : null)
             : metadata.IsDurable && present != metadata.StoreId ? new ForeignStoreException(storageFactory.Name, present, metadata.StoreId)
             : null;
@@ -77,16 +91,36 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     {
         var boots = await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken);
         var isRemote = options.Storage.IsRemote;
-        var storage = options.Storage.Directory is null ? options.Storage.Location : CanonicalPath.Of(options.Storage.Location);
+        var pool = storageFactory as PoolStorageFactory;
+        var storage = pool?.Name ?? (options.Storage.Backend == StorageBackend.Local ? CanonicalPath.Of(options.Storage.LocalRoot)
+            : options.Storage.Directory is null ? options.Storage.Location
+            : CanonicalPath.Of(options.Storage.Location));
         var settings = new OwnershipSettings(await IdentifyAsync(options.Metadata, cancellationToken), storage)
         {
             IsRemote = isRemote,
             IsReadOnly = IsReadOnly,
             ReplicaOf = isRemote ? null : options.Cluster?.Self.Id,
+            HasOfflineDisks = () => pool?.Disks.Unusable.IsEmpty == false,
             Predecessor = IsClusterConversion ? await IdentifyAsync(options.Metadata with { Engine = MetadataEngine.Sqlite }, cancellationToken) : null,
             HasUnknownBoots = storageFactory.HighestBoot > boots.Select(row => row.Boot).DefaultIfEmpty().Max(),
         };
         return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time);
+    }
+
+    private void RequireNoPool(bool usesPool, DiskAccess access)
+    {
+        if (usesPool)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The store keeps its objects on several disks, but no disk was found at {options.Storage.Location}. "
+                + "Check that the disks are mounted, and list their directories on the command line or in storage.disks.");
+        }
+
+        if (access == DiskAccess.Serve && options.Storage.Pool.Code is { Width: > 1 } code)
+        {
+            throw new StartException(ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks. List their directories on the command line or in storage.disks.");
+        }
     }
 
     private StartException EmptyStorage() => new(

@@ -17,7 +17,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
-using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Hosting;
 
@@ -83,7 +83,7 @@ internal static partial class StoreOpener
             await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken);
             await RequireCompleteAsync(metadata, options, cancellationToken);
             var pairing = new StoragePairing(options, metadata, environment) { AcceptsEmptyStorage = acceptEmptyStorage };
-            await using var storageFactory = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            await using var storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
             if (storageFactory.StoreId is null)
             {
@@ -107,11 +107,10 @@ internal static partial class StoreOpener
         {
             await RequireCompleteAsync(metadata, options, cancellationToken);
             var pairing = new StoragePairing(options, metadata, environment) { IsReadOnly = true };
-            await using var storageFactory = await pairing.OpenAsync(
-                () => StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair, environment, cancellationToken), cancellationToken);
+            await using var storageFactory = await pairing.OpenAsync(mayRepair ? DiskAccess.Repair : DiskAccess.ReadOnly, cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
             await ownership.VerifyAsync(cancellationToken);
-            return new OfflineStore(metadata, storageFactory.Open(), NoBoot, ownership);
+            return new OfflineStore(metadata, await storageFactory.OpenAsync(cancellationToken), NoBoot, ownership) { Disks = (storageFactory as PoolStorageFactory)?.Disks };
         }
         catch
         {
@@ -129,7 +128,7 @@ internal static partial class StoreOpener
         try
         {
             var rootKey = await OpenRootKeyAsync(options, environment, store.Metadata, cancellationToken);
-            return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey) { Ownership = store.Ownership };
+            return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey) { Ownership = store.Ownership, Disks = store.Disks };
         }
         catch
         {
@@ -148,6 +147,7 @@ internal static partial class StoreOpener
         IMetadataStore? metadata = null;
         StorageFactory? storageFactory = null;
         IObjectStorage? storage = null;
+        ILoggerFactory? loggers = null;
         try
         {
             metadata = await MetadataStoreFactory.OpenAsync(
@@ -158,8 +158,13 @@ internal static partial class StoreOpener
             }
 
             await RequireCompleteAsync(metadata, options, cancellationToken);
-            var pairing = new StoragePairing(options, metadata, environment) { Cluster = cluster, IsClusterConversion = conversion is not null };
-            storageFactory = await pairing.OpenAsync(() => StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken), cancellationToken);
+            var pairing = new StoragePairing(options, metadata, environment)
+            {
+                Cluster = cluster,
+                IsClusterConversion = conversion is not null,
+                CreateLogger = () => (loggers = CreateLoggers(options, environment)).CreateLogger<PoolObjectStorage>(),
+            };
+            storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
             // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
             var storeId = metadata.IsDurable ? metadata.StoreId : storageFactory.StoreId ?? metadata.StoreId;
             // The root key encrypts stored secrets. It must be durable before it encrypts any row, and must never be regenerated afterward.
@@ -168,15 +173,10 @@ internal static partial class StoreOpener
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
             var ownsStorage = await ownership.InitializeAsync(isNewStorage: storageFactory.StoreId is null, cancellationToken);
             var boot = await BeginBootAsync(metadata, storageFactory, storeId, registerServer: metadata.IsShared, environment.Time, cancellationToken);
-            storage = storageFactory.Open();
+            storage = await storageFactory.OpenAsync(cancellationToken);
             if (conversion is not null)
             {
                 await conversion.FinishAsync(metadata, storage, ownsStorage, cancellationToken);
-            }
-
-            if (cluster is not null && storage is LocalObjectStorage local)
-            {
-                storage = await cluster.ReplicateAsync(local, environment.Time, cancellationToken);
             }
 
             using (var rotation = RootKeyRotation.Of(options, environment, metadata, rootKey))
@@ -186,11 +186,18 @@ internal static partial class StoreOpener
 
             await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
             await RenewOwnershipAsync(ownership, cancellationToken);
-            return new OpenedStore(metadata, storage, storeId, boot, rootKey) { Cluster = cluster, Ownership = ownership };
+            return new OpenedStore(metadata, storage, storeId, boot, rootKey)
+            {
+                Cluster = cluster,
+                Ownership = ownership,
+                Disks = (storageFactory as PoolStorageFactory)?.Disks,
+                Loggers = loggers,
+            };
         }
         catch
         {
             await DisposeAsync(storageFactory, storage, metadata);
+            loggers?.Dispose();
             if (cluster is not null)
             {
                 await cluster.DisposeAsync();
@@ -201,7 +208,7 @@ internal static partial class StoreOpener
     }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The node owns the logger factory.")]
-    private static Task<ClusterNode> JoinAsync(ClusterSettings cluster, bool hasExistingStore, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static async Task<ClusterNode> JoinAsync(ClusterSettings cluster, bool hasExistingStore, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         if (options.Storage.Backend is StorageBackend.Memory or StorageBackend.Sqlite)
         {
@@ -209,9 +216,9 @@ internal static partial class StoreOpener
         }
 
         // The node starts before the server's loggers exist, and stops after they are disposed.
+        var hasBlobs = await new DiskLocations(options).HasStoreAsync(cancellationToken);
         var loggers = CreateLoggers(options, environment);
-        return ClusterNode.StartAsync(
-            cluster, hasBlobs: StorageRoot.IsThere(options.Storage.LocalRoot), hasExistingStore, environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
+        return await ClusterNode.StartAsync(cluster, hasBlobs, hasExistingStore, environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
     }
 
     private static ILoggerFactory CreateLoggers(BleepStoreOptions options, HostEnvironmentValues environment)
@@ -278,7 +285,8 @@ internal static partial class StoreOpener
             throw new StartException(ExitCodes.Usage, "There is no store to open: an in-memory store exists only inside its server process.");
         }
 
-        string?[] paths = [options.Metadata.IsOnDisk ? options.Metadata.Location : null, options.Storage.IsRemote || mayLackStorage ? null : options.Storage.Location];
+        var hasOnePath = !options.Storage.IsRemote && !mayLackStorage && !new DiskLocations(options).NeedsPool;
+        string?[] paths = [options.Metadata.IsOnDisk ? options.Metadata.Location : null, hasOnePath ? options.Storage.Location : null];
         if (Array.Find(paths, path => path is not null && !Path.Exists(path)) is { } missing)
         {
             throw new StartException(ExitCodes.StoreUnavailable, $"There is no store: {missing} does not exist.");
@@ -352,6 +360,7 @@ internal static partial class StoreOpener
     private static bool IsExpected(Exception e) => e
         is MetadataFormatException
         or RootKeyException
+        or PoolChangeException
         or InvalidDataException
         or IOException
         or UnauthorizedAccessException;

@@ -1,0 +1,72 @@
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Maintenance.Integrity;
+
+/// <summary>Verifies and repairs a blob's shards on this node. A normal read would hide their corruption by using other shards, and never reads parity.</summary>
+internal sealed class ShardScrub(PoolObjectStorage pool)
+{
+    private const int RepairAttempts = 2;
+
+    /// <summary>Returns false for a blob that only other cluster nodes can verify.</summary>
+    public bool Covers(StoredBlob blob) => pool.Context.DiskSet.Nodes.Length == 1 || pool.HasLocalShard(blob);
+
+    /// <summary>Returns a note on the disks of this node that cannot be verified, or null.</summary>
+    public string? FindLimitation()
+        => pool.Context.Layout.Disks.OfType<ILocalDisk>().Where(disk => !disk.Status.IsOnline).Select(disk => disk.Status.Path).ToList() is { Count: > 0 } offline
+            ? $"the shards on offline disks are not verified: {string.Join(", ", offline)}"
+            : null;
+
+    /// <summary>Returns the bytes read, the number of damaged shards, and whether the blob may be unreadable.</summary>
+    public async ValueTask<(long Bytes, int Damaged, bool IsInDoubt)> VerifyAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var (bytes, damaged) = await pool.ScrubAsync(blob, cancellationToken);
+            var layout = pool.Context.Layout;
+            return (bytes, damaged, damaged > 0 || (blob.Backend == pool.Name ? layout.MarginOf(layout.PlacementOf(blob)) < 0 : bytes == 0));
+        }
+        catch (BlobCorruptException)
+        {
+            // The locator is malformed, which reading the blob reports.
+            return (0, 0, true);
+        }
+    }
+
+    /// <summary>Repairs a readable blob with damaged shards, and describes the outcome.</summary>
+    public async ValueTask<SegmentError> RepairAsync(BlobId id, int damaged, CancellationToken cancellationToken)
+    {
+        var detail = damaged == 1 ? "1 shard was corrupt or missing" : $"{damaged} shards were corrupt or missing";
+        if (pool.Context.Options.IsReadOnly)
+        {
+            return new SegmentError(FindingKind.ShardDamaged, $"{detail}; the object is readable, and a scrub on a writable server repairs it");
+        }
+
+        return await TryRepairAsync(id, cancellationToken)
+            ? new SegmentError(FindingKind.BlobDamaged, detail, IsRepaired: true)
+            : new SegmentError(FindingKind.ShardDamaged, $"{detail}; the object is readable and is queued for repair");
+    }
+
+    private async ValueTask<bool> TryRepairAsync(BlobId id, CancellationToken cancellationToken)
+    {
+        // An attempt can lose a race with the background repair of the same blob.
+        for (var attempt = 0; attempt < RepairAttempts; attempt++)
+        {
+            try
+            {
+                await pool.Repairer.RepairAsync(id, cancellationToken);
+            }
+            catch (IOException)
+            {
+                // The blob stays in the repair queue.
+            }
+
+            if ((await pool.Context.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob || pool.Context.Layout.PlacementOf(blob).Slots.All(slot => slot.IsConfirmed))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

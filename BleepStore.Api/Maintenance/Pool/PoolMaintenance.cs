@@ -1,0 +1,40 @@
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Maintenance.Presence;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Maintenance.Pool;
+
+/// <summary>Runs the disk pool's background work, after logging the directories that need an operator's attention.</summary>
+internal sealed partial class PoolMaintenance(PoolObjectStorage pool, LocalDiskSet disks, Heartbeat heartbeat, StorageOwnership ownership, ILogger<PoolMaintenance> logger)
+    : BackgroundService
+{
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        // The pool itself logs the offline disks that it knows.
+        foreach (var directory in disks.Unusable.Where(directory => !disks.Disks.Any(disk => !disk.Status.IsOnline && disk.Status.Path == directory.Path)))
+        {
+            Log.Unusable(logger, directory.Path, directory.Problem);
+        }
+
+        foreach (var path in disks.Unconfigured)
+        {
+            Log.Unconfigured(logger, path);
+        }
+
+        return base.StartAsync(cancellationToken);
+    }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => new PoolWorker(pool, () => heartbeat.IsLeader, ownership.VerifyAsync).RunAsync(stoppingToken);
+
+    private static partial class Log
+    {
+        [LoggerMessage(4910, LogLevel.Warning, "Directory {Path} is not used as a disk: {Reason}")]
+        public static partial void Unusable(ILogger logger, string path, string? reason);
+
+        [LoggerMessage(
+            4911,
+            LogLevel.Warning,
+            "Disk {Path} is not in the configuration, but stays in use because it may hold data. Add it to storage.disks, or run 'bleepstore disk drain' to stop using it")]
+        public static partial void Unconfigured(ILogger logger, string path);
+    }
+}

@@ -1,0 +1,145 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Api.Maintenance.Pool;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Cluster;
+using BleepStore.Metadata;
+using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Local.Packs;
+using BleepStore.Storage.Pool;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace BleepStore.Api.Server.Hosting;
+
+/// <summary>Opens the disk pool.</summary>
+internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, PoolStorageFactory.Request request) : StorageFactory
+{
+    private bool _isOpened;
+
+    public LocalDiskSet Disks => disks;
+
+    /// <summary>The first of the directories, which does not depend on their order in the configuration.</summary>
+    public override string Name => disks.RealPaths.Min(StringComparer.Ordinal)!;
+
+    public override string? StoreId => HighestBoot == 0 ? null : storeId;
+
+    public override uint HighestBoot => disks.HighestBoot;
+
+    public override IOwnerFile OwnerFile => new PoolOwnerFile(disks);
+
+    /// <summary>Locks the node's disks, and creates them at the first start. Returns null if the store has a single directory and no pool.</summary>
+    /// <exception cref="PoolChangeException">The directories are not usable as disks.</exception>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The result owns the disks.")]
+    public static async ValueTask<PoolStorageFactory?> TryAcquireAsync(Request request, CancellationToken cancellationToken)
+    {
+        var (options, metadata, locations) = (request.Options, request.Metadata, new DiskLocations(request.Options));
+        if (!(request.Access == DiskAccess.Serve ? locations.NeedsPool : locations.HasPool))
+        {
+            return null;
+        }
+
+        var node = options.Cluster?.Self.Id ?? "";
+        var map = await new MetadataPoolCatalog(metadata, request.Environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : null;
+        var backends = await metadata.ListBackendsAsync(cancellationToken);
+        var entries = map?.Disks.RemoveAll(entry => entry.IsGone) ?? [];
+        var settings = new LocalDiskSettings(options.Storage.Disks, request.StoreId ?? FindStoreId(metadata, locations))
+        {
+            ListPath = locations.ListPath,
+            Access = request.Access,
+            Node = node,
+            Zone = options.Cluster?.Self.Zone,
+
+            // Exports and backups do not include the pool map, so its absence alone does not show that the disks are new.
+            IsFirstStart = request.Access == DiskAccess.Serve
+                && (map is null ? !backends.Contains(Placement.BackendName) : node.Length > 0 && entries.All(entry => entry.Node != node)),
+            MayStartEmpty = request.AcceptsEmptyStorage || request.Cluster is not null,
+            Drained = [.. map?.Disks.Where(entry => entry.State == DiskState.Drained).Select(entry => entry.Id) ?? []],
+            OfOtherNodes = entries.Where(entry => node.Length > 0 && entry.Node.Length > 0 && entry.Node != node).ToImmutableDictionary(entry => entry.Id, entry => entry.Node),
+            MinFree = options.Storage.MinFree,
+
+            // Offline commands do not compact packs, so only explicit repairs write to the disks.
+            Packs = request.Access == DiskAccess.Serve ? new PackOptions { Threshold = (int)options.Storage.LocalPackThreshold } : PackOptions.Off,
+            CrashPoints = request.Environment.CrashPoints,
+            Time = request.Environment.Time,
+        };
+        var remembered = DiskDiscovery.ReadList(settings);
+        settings = settings with { Directories = locations.FindConfigured(remembered, settings.Drained) };
+        if (remembered.IsEmpty && options.Cluster is null && options.Storage.Disks.IsEmpty && !File.Exists(Path.Join(locations.SingleDirectory, DiskIdentity.FileName)))
+        {
+            // The list was left behind by a store that has been deleted.
+            return null;
+        }
+
+        if (settings.IsFirstStart)
+        {
+            CheckFirstStart(request, settings, locations, hasLegacyBlobs: backends.Contains(LocalObjectStorage.BackendName));
+        }
+
+        return new PoolStorageFactory(await LocalDiskSet.OpenAsync(request.Environment.ConfigureDisks(settings), cancellationToken), settings.StoreId, request);
+    }
+
+    public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => disks.ClaimAsync(boot, cancellationToken);
+
+    public override async ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken)
+    {
+        var (options, metadata, time) = (request.Options, request.Metadata, request.Environment.Time);
+        var settings = options.Storage.Pool with { ReleaseDelay = options.Deletion.GracePeriod, IsReadOnly = request.Access != DiskAccess.Serve };
+        var hasLegacyBlobs = (await metadata.ListBackendsAsync(cancellationToken)).Contains(LocalObjectStorage.BackendName);
+        var all = request.Cluster is null ? disks : await request.Cluster.ShareDisksAsync(disks, time, cancellationToken);
+        try
+        {
+            var pool = await PoolObjectStorage.OpenAsync(all, new MetadataPoolCatalog(metadata, time), settings, hasLegacyBlobs, time, request.CreateLogger(), cancellationToken);
+            request.Cluster?.Pool = pool;
+            _isOpened = true;
+            return pool;
+        }
+        catch
+        {
+            await all.DisposeAsync();
+            throw;
+        }
+    }
+
+    public override ValueTask DisposeAsync() => _isOpened ? ValueTask.CompletedTask : disks.DisposeAsync();
+
+    // In-memory metadata has no lasting identity, so it adopts the store ID recorded on the disks.
+    private static string FindStoreId(IMetadataStore metadata, DiskLocations locations) => metadata.IsDurable
+        ? metadata.StoreId
+        : locations.All.Select(path => StorageRoot.ReadIdentity(new PhysicalFileSystem(), path)?.StoreId).FirstOrDefault(id => id is not null) ?? metadata.StoreId;
+
+    // These mistakes are rejected before any directory becomes a disk, so that correcting the configuration is enough.
+    private static void CheckFirstStart(Request request, LocalDiskSettings settings, DiskLocations locations, bool hasLegacyBlobs)
+    {
+        var (listed, single) = (request.Options.Storage.Disks, locations.SingleDirectory);
+        if (hasLegacyBlobs && !request.AcceptsEmptyStorage && !listed.IsEmpty && !listed.Any(StorageRoot.IsThere) && (request.Cluster is null || StorageRoot.IsThere(single)))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The store's existing objects are in none of the listed disks. Add their directory{(StorageRoot.IsThere(single) ? $", {single}," : "")} to the list. "
+                + "To stop using that directory, run 'bleepstore disk drain' on it once the server is running. Nothing was changed.");
+        }
+
+        if (request.Options is { Cluster: null, Storage.Pool.Code: { } code } && !listed.IsEmpty && code.Width > settings.Directories.Length)
+        {
+            throw new StartException(ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks, but only {listed.Length} are listed. Nothing was changed.");
+        }
+    }
+
+    /// <summary>Says which pool to open, and for what purpose.</summary>
+    internal sealed record Request(BleepStoreOptions Options, IMetadataStore Metadata, DiskAccess Access, HostEnvironmentValues Environment)
+    {
+        public ClusterNode? Cluster { get; init; }
+
+        /// <summary>The store that the disks must belong to, if that is not the store of <see cref="Metadata"/>.</summary>
+        public string? StoreId { get; init; }
+
+        /// <summary>True if empty directories are acceptable even though the metadata references blobs.</summary>
+        public bool AcceptsEmptyStorage { get; init; }
+
+        public Func<ILogger> CreateLogger { get; init; } = static () => NullLogger.Instance;
+    }
+}
