@@ -91,7 +91,10 @@ internal sealed record FindBlobSegment : MetadataCommand<Segment?>
     public override Segment? Apply(IMetadataTransaction transaction) => BlobHolder.Find(transaction, Owner)?.Segment;
 }
 
-/// <summary>Removes a blob from the repair queue. Returns false if it is not queued, or if a version or part uses it.</summary>
+/// <summary>
+/// Removes a blob from the repair queue unless a version or part uses it. Returns false if the blob stays queued. The result does not say whether
+/// this command removed the entry, because garbage collection removes entries without isolation from it.
+/// </summary>
 internal sealed record ForgetRepair : MetadataCommand<bool>
 {
     public required UInt128 BlobId { get; init; }
@@ -101,7 +104,12 @@ internal sealed record ForgetRepair : MetadataCommand<bool>
     public override bool Apply(IMetadataTransaction transaction)
     {
         var name = PoolRows.RepairName(BlobId);
-        if (transaction.FindProperty(name) is null || BlobHolder.Find(transaction, BlobId)?.Segment is not null)
+        if (transaction.FindProperty(name) is null)
+        {
+            return true;
+        }
+
+        if (BlobHolder.Find(transaction, BlobId)?.Segment is not null)
         {
             return false;
         }
