@@ -19,9 +19,15 @@ internal sealed class BlobRepairer(PoolContext pool)
 
     /// <summary>Returns false if a repair cannot change anything until a disk returns or gains free space. Performs no I/O.</summary>
     public static bool CanImprove(PoolLayout layout, Placement placement, long length)
-        => placement.Slots.Any(slot => slot.IsSuspect && layout.IsOnline(slot.Disk))
-            || layout.MarginOf(placement) < 0
-            || RepairPlan.Create(layout, placement, length, seed: 0) is { HasWrites: true } or { IsComplete: true };
+    {
+        if (placement.Slots.Any(slot => slot.IsSuspect && layout.IsOnline(slot.Disk)))
+        {
+            return true;
+        }
+
+        var plan = RepairPlan.Create(layout, placement, length, seed: 0);
+        return plan.HasWrites ? layout.MarginOf(placement) >= 0 : plan.IsComplete && (layout.Accepts(plan.Code, length) || plan.Code != placement.Code);
+    }
 
     /// <summary>Returns true if the blob's locator changed or the blob no longer exists.</summary>
     public async ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken)
@@ -35,10 +41,6 @@ internal sealed class BlobRepairer(PoolContext pool)
         var layout = pool.Layout;
         var before = layout.PlacementOf(blob);
         var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
-        if (layout.MarginOf(source) < 0)
-        {
-            source = await AdoptAsync(layout, blob, source, cancellationToken);
-        }
 
         // Before a readable shard is given up, the shards that stay are read in full.
         var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id)), false);
@@ -54,7 +56,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
     }
 
-    /// <summary>Moves one shard of a blob that needs no repair. Returns true if it has moved.</summary>
+    /// <summary>Moves one shard of a blob that has all its shards. Returns true if it has moved.</summary>
     public async ValueTask<bool> MoveAsync(BlobId id, Eviction eviction, CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
@@ -64,7 +66,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
 
         var before = layout.PlacementOf(blob);
-        if (!layout.IsSatisfiedBy(before, blob.Length) || RepairPlan.Create(layout, before, blob.Length, pool.SeedFor(id), eviction) is not { HasWrites: true } plan)
+        if (!layout.IsComplete(before) || RepairPlan.Create(layout, before, blob.Length, pool.SeedFor(id), eviction) is not { HasWrites: true } plan)
         {
             return false;
         }
@@ -94,26 +96,6 @@ internal sealed class BlobRepairer(PoolContext pool)
         {
             return null;
         }
-    }
-
-    /// <summary>Looks for the shard files of an unreadable blob on all disks, in case the locator is outdated, as after restoring older metadata.</summary>
-    private static async ValueTask<Placement> AdoptAsync(PoolLayout layout, StoredBlob blob, Placement placement, CancellationToken cancellationToken)
-    {
-        for (var index = 0; index < placement.Slots.Length; index++)
-        {
-            var shard = placement.ShardAt(index, blob.Id, blob.Length) with { Locator = "" };
-            var isNeeded = !placement.Slots[index].IsConfirmed || !layout.MayBeReadable(placement.Slots[index].Disk);
-            foreach (var disk in isNeeded ? layout.Disks : [])
-            {
-                if (placement.IndexOf(disk.Id, shard) < 0 && await TryVerifyAsync(disk, shard, cancellationToken) == ShardState.Intact)
-                {
-                    placement = placement with { Slots = placement.Slots.SetItem(index, new Slot(disk.Id, "")) };
-                    break;
-                }
-            }
-        }
-
-        return placement;
     }
 
     /// <summary>Writes the planned shards. Returns the resulting placement, and a placement with the written shards if they cannot be used.</summary>

@@ -8,7 +8,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     // Counting the blobs on an offline disk reads the metadata of all blobs. A node that merely restarts should not cause that.
     private static readonly TimeSpan FullCountDelay = TimeSpan.FromSeconds(30);
 
-    private volatile Counts _queued = new();
+    private volatile Counts? _queued;
     private volatile Counts? _onOfflineDisks;
 
     public PoolStatus Status
@@ -17,14 +17,14 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         {
             var layout = pool.Layout;
             var isOutage = layout.Map.Disks.Any(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id));
-            var (queued, offline) = (_queued, isOutage ? _onOfflineDisks : null);
+            var (queued, offline) = (_queued ?? new Counts(), isOutage ? _onOfflineDisks : null);
             var status = new PoolStatus(layout.Code, layout.Domains.GetTolerance(), [.. layout.Map.Disks.Where(IsListed).Select(Describe)])
             {
                 UnderReplicated = Sum(queued.UnderReplicated, offline?.UnderReplicated),
                 Unreadable = Sum(queued.Unreadable, offline?.Unreadable),
                 Lost = queued.Lost,
                 Queued = queued.All,
-                IsSurveying = !layout.Map.IsSurveyed || (isOutage && offline is null),
+                IsSurveying = _queued is null || !layout.Map.IsSurveyed || (isOutage && offline is null),
                 RepairedShards = repairer.ShardsWritten,
             };
             return status with { Problems = [.. FindProblems(layout, status)] };

@@ -76,8 +76,10 @@ internal sealed class PoolLayout
         => code == Code || code == Code.For(length) || (Configured != Code && code.Data > 1 && code.Parity >= Code.Parity && Domains.Fits(code));
 
     /// <summary>Returns true if a blob has all its shards, in an accepted code and on the right disks.</summary>
-    public bool IsSatisfiedBy(Placement placement, long length)
-        => Accepts(placement.Code, length) && FindKeepers(placement.Code, placement.Slots).All(disk => !disk.IsNone);
+    public bool IsSatisfiedBy(Placement placement, long length) => Accepts(placement.Code, length) && IsComplete(placement);
+
+    /// <summary>Returns true if a blob has all the shards of its own code on the right disks.</summary>
+    public bool IsComplete(Placement placement) => FindKeepers(placement.Code, placement.Slots).All(disk => !disk.IsNone);
 
     /// <summary>Sets a placement's epoch, which determines whether the blob is queued for repair.</summary>
     public Placement Stamp(Placement placement, long length) => placement with { Epoch = IsSatisfiedBy(placement, length) ? Map.Epoch : 0 };

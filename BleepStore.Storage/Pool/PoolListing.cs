@@ -35,9 +35,12 @@ internal static class PoolListing
             }
         }
 
-        foreach (var blob in unused.Where(pair => !listed.Contains(pair.Key.Blob)).SelectMany(pair => Assemble(pair.Key.Blob, pair.Key.DataShards, pair.Value)))
+        foreach (var ((blob, dataShards), shards) in unused.Where(pair => !listed.Contains(pair.Key.Blob)))
         {
-            yield return blob;
+            foreach (var placement in Assemble(dataShards, shards))
+            {
+                yield return PoolWriter.ToBlob(blob, placement, shards.Max(place => place.Shard.Length) * dataShards);
+            }
         }
 
         if (offline.Count > 0)
@@ -59,21 +62,20 @@ internal static class PoolListing
         }
     }
 
-    // An interrupted repair can leave the same shard on two disks. A second placement then holds the duplicates.
-    private static IEnumerable<StoredBlob> Assemble(BlobId blob, int dataShards, List<(DiskId Disk, Shard Shard)> shards)
+    /// <summary>Builds a placement from shards of one blob and code. If a shard is on several disks, further placements hold the duplicates.</summary>
+    public static IEnumerable<Placement> Assemble(int dataShards, List<(DiskId Disk, Shard Shard)> shards)
     {
         if (dataShards > ErasureCode.MaxData || shards.Exists(place => place.Shard.Index >= dataShards + ErasureCode.MaxParity))
         {
             yield break;
         }
 
-        var length = shards.Max(place => place.Shard.Length) * dataShards;
         var bySlot = shards.Index().ToLookup(place => dataShards == 1 ? place.Index : place.Item.Shard.Index, place => new Slot(place.Item.Disk, place.Item.Shard.Locator));
         var width = Math.Max(dataShards, bySlot.Max(slot => slot.Key) + 1);
         for (var copy = 0; copy < bySlot.Max(slot => slot.Count()); copy++)
         {
             var slots = Enumerable.Range(0, width).Select(index => bySlot[index].Skip(copy).FirstOrDefault(Slot.Missing));
-            yield return PoolWriter.ToBlob(blob, new Placement(dataShards, [.. slots]), length);
+            yield return new Placement(dataShards, [.. slots]);
         }
     }
 }

@@ -23,6 +23,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
     private readonly PoolSurvey _survey = new(pool.Context);
     private readonly RepairQueue _repairs = new(pool.Context, pool.Repairer);
     private readonly Rebalancer _rebalancer = new(pool.Context, pool.Repairer);
+    private readonly ShardRescue _rescue = new(pool.Context);
     private readonly ShardReleaser _releaser = new(pool.Context, pool.Damage, mayDelete);
 
     /// <summary>Runs until canceled.</summary>
@@ -42,6 +43,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
                 RepeatAsync("placement check", Often, AsLeader(_survey.RunStepAsync), cancellationToken),
                 RepeatAsync("repair", Often, AsLeader(token => _repairs.RunPassAsync(isLeader, token)), cancellationToken),
                 RepeatAsync("rebalancing", SlowInterval, AsLeader(RebalanceAsync), cancellationToken),
+                RepeatAsync("search for lost shards", SlowInterval, AsLeader(_rescue.RunPassAsync), cancellationToken),
                 RepeatAsync("drain check", Often, AsLeader(Plain(pool.Supervisor.CompleteDrainsAsync)), cancellationToken),
                 RepeatAsync("shard deletion", 2 * Often, _releaser.RunPassAsync, cancellationToken),
                 FindSurplusAsync(cancellationToken));
@@ -60,7 +62,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         if (isLeader())
         {
             hasProgress = await _survey.RunStepAsync(cancellationToken) | await _repairs.RunPassAsync(isLeader, cancellationToken);
-            hasProgress |= await RebalanceAsync(cancellationToken);
+            hasProgress |= await _rescue.RunPassAsync(cancellationToken) | await RebalanceAsync(cancellationToken);
             await pool.Supervisor.CompleteDrainsAsync(cancellationToken);
         }
 

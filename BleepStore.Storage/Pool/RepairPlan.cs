@@ -37,7 +37,7 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
         }
     }
 
-    /// <summary>Plans to move one shard of a blob that needs no repair.</summary>
+    /// <summary>Plans to move one shard of a blob that has all its shards.</summary>
     public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed, Eviction eviction)
     {
         DiskId[] keepers = [.. placement.Slots.Select(slot => slot.Disk == eviction.Source ? default : slot.Disk)];

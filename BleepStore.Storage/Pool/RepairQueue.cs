@@ -17,7 +17,7 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
     private readonly ConcurrentDictionary<BlobId, (long At, TimeSpan Delay)> _failures = new();
     private int _fingerprint;
 
-    /// <summary>Runs one pass. Returns true if it changed anything.</summary>
+    /// <summary>Runs one pass. Returns true if it changed anything or ran out of time.</summary>
     /// <param name="mayContinue">Returns false once this node should stop.</param>
     public async ValueTask<bool> RunPassAsync(Func<bool> mayContinue, CancellationToken cancellationToken)
     {
@@ -28,6 +28,7 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
             _failures.Clear();
         }
 
+        var isOverflowing = _failures.Count >= MaxRememberedFailures;
         var priorities = await pool.ListRepairsAsync(cancellationToken).Select(PriorityOf).Distinct().Order().ToListAsync(cancellationToken);
         var maxDuration = MaxPassDuration + (10 * pool.Time.GetElapsedTime(started));
         var repaired = 0;
@@ -49,13 +50,20 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
             LogRepaired(pool.Logger, repaired);
         }
 
-        return repaired > 0;
+        return repaired > 0 || pool.Time.GetElapsedTime(started) >= maxDuration;
 
         int? PriorityOf(StoredBlob blob)
         {
             var placement = layout.PlacementOf(blob);
-            var isWaiting = _failures.TryGetValue(blob.Id, out var failure) && pool.Time.GetElapsedTime(failure.At) < failure.Delay;
-            return isWaiting || !BlobRepairer.CanImprove(layout, placement, blob.Length) ? null : Math.Max(0, layout.MarginOf(placement));
+            var hasFailed = _failures.TryGetValue(blob.Id, out var failure);
+            if ((hasFailed && pool.Time.GetElapsedTime(failure.At) < failure.Delay) || !BlobRepairer.CanImprove(layout, placement, blob.Length))
+            {
+                return null;
+            }
+
+            // Blobs that may be beyond repair come last, so that they cannot hold up the others.
+            var margin = layout.MarginOf(placement);
+            return hasFailed || (margin < 0 && isOverflowing) ? int.MaxValue : Math.Max(0, margin);
         }
     }
 
@@ -74,7 +82,7 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
             LogFailed(pool.Logger, _failures.IsEmpty ? LogLevel.Warning : LogLevel.Debug, id, e);
         }
 
-        if (_failures.Count < MaxRememberedFailures)
+        if (_failures.Count < MaxRememberedFailures || _failures.ContainsKey(id))
         {
             var delay = _failures.TryGetValue(id, out var earlier) ? 2 * earlier.Delay : FirstRetryDelay;
             _failures[id] = (pool.Time.GetTimestamp(), delay < MaxRetryDelay ? delay : MaxRetryDelay);

@@ -74,6 +74,27 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
         return unreachable.Count == 0 && verified.Slots.All(slot => slot.IsConfirmed);
     }
 
+    /// <summary>Returns true if a blob has enough parity and every disk in its locator confirms that it holds its shard.</summary>
+    private async ValueTask<bool> IsCompleteAsync(PoolLayout layout, StoredBlob blob, Placement placement, CancellationToken cancellationToken)
+    {
+        if (placement.Code.Parity < layout.Code.Parity || !placement.Slots.All(slot => slot.IsConfirmed && layout.IsOnline(slot.Disk)))
+        {
+            return false;
+        }
+
+        foreach (var (disk, shard) in placement.ListShards(blob.Id, blob.Length))
+        {
+            await using var content = await layout.Find(disk)!.OpenAsync(shard, 0, 0, cancellationToken);
+            if (content is null)
+            {
+                damage.Add(disk, shard);
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>Returns false if the release must be tried again later.</summary>
     private async ValueTask<bool> TryReleaseAsync(ILocalDisk disk, Shard shard, CancellationToken cancellationToken)
     {
@@ -90,10 +111,15 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
                     return true;
                 }
 
+                if (!await IsCompleteAsync(layout, blob, placement, cancellationToken))
+                {
+                    return false;
+                }
+
                 // A repair may have written this shard and be about to commit it. Raising the revision makes that commit fail, and the lock
                 // makes any later repair write the shard again after it has been deleted.
                 var fenced = layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length);
-                if (fenced.Epoch == 0 || !await pool.Catalog.RelocateAsync(blob, fenced.ToString(), [], cancellationToken))
+                if (!await pool.Catalog.RelocateAsync(blob, fenced.ToString(), [], cancellationToken))
                 {
                     return false;
                 }

@@ -255,6 +255,63 @@ public sealed class PoolChangeTests : PoolTest
         Disks[0].Shards.ShouldBeEmpty();
     }
 
+    [Fact]
+    public async Task An_old_shard_is_kept_and_used_if_the_disks_that_replaced_it_have_failed()
+    {
+        await StartAsync("...", "1+1");
+        await PutAsync("k", Small);
+        var (first, _) = await ShardAsync("k", 0);
+        SetOnline(first, isOnline: false);
+        await WaitOutTimeoutAsync();
+        Disks.ForEach(disk => SetOnline(disk, disk == first));
+
+        await WaitOutTimeoutAsync();
+        first.Shards.Count.ShouldBe(1);
+
+        foreach (var disk in Disks.Where(disk => disk != first))
+        {
+            await Pool.Admin.FailAsync(disk.Id, Cancellation);
+        }
+
+        await SettleAsync();
+        await ShouldReadAllAsync();
+    }
+
+    [Fact]
+    public async Task A_blob_that_was_converted_after_the_metadata_was_saved_is_found()
+    {
+        await StartAsync("......", "1+2");
+        var saved = await PutAsync("k");
+        await StartAsync("", "4+2");
+        await SettleAsync();
+        (await Catalog.RelocateAsync(await CurrentAsync("k"), saved.Locator, [], Cancellation)).ShouldBeTrue();
+
+        await SettleAsync();
+        await SettleAsync();
+
+        await ShouldBeFullyRedundantAsync("4+2");
+    }
+
+    [Fact]
+    public async Task A_full_disk_that_gains_others_is_converted_to_the_erasure_code()
+    {
+        const int Capacity = 12 * Large;
+        await StartAsync(".");
+        for (var i = 0; i < 12; i++)
+        {
+            await PutAsync($"k{(char)('a' + i)}");
+        }
+
+        await StartAsync("...");
+        for (var round = 0; round < 3; round++)
+        {
+            Disks.ForEach(disk => disk.Status = disk.Status with { TotalBytes = 2 * Capacity, AvailableBytes = (disk == Disks[0] ? Capacity : 2 * Capacity) - disk.Shards.Sum(shard => disk.BytesOf(shard).Length) });
+            await WaitOutTimeoutAsync();
+        }
+
+        await ShouldBeFullyRedundantAsync("2+2");
+    }
+
     private DiskState StateOf(MemoryDisk disk) => Pool.Status.Disks.Single(report => report.Id == disk.Id).State;
 
     /// <summary>Moves a replica from the first disk to the fourth, with the deletion still queued, and then asks to move it back.</summary>
