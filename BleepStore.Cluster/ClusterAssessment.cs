@@ -1,24 +1,32 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Cluster;
 
 /// <summary>Decides from the nodes' reports whether the cluster is degraded and which nodes can be stopped. A node without a report counts as failed.</summary>
 internal static class ClusterAssessment
 {
+    // These health checks describe the whole pool, so every node fails them together. The status lists the pool's problems once instead.
+    private static readonly string[] PoolChecks = ["disks:", "lost_blobs:"];
+
     /// <summary>Adds the problems, warnings and safe-to-stop flags to a status.</summary>
+    /// <param name="pool">The state of the object data, or null if a cloud provider stores it.</param>
     /// <param name="outsiders">The IDs of nodes that are running or rejoining, but are missing from the member list.</param>
-    public static ClusterStatus Assess(ClusterStatus status, params string[] outsiders)
+    public static ClusterStatus Assess(ClusterStatus status, PoolStatus? pool, params string[] outsiders)
     {
         var hasQuorum = status.Nodes.Any(node => node.Health?.MetadataLag is not null);
         var problems = outsiders
             .Select(node => $"Node {node} is not a member. If it does not rejoin within a minute, run 'bleepstore cluster add' on a member.")
-            .Concat(status.Nodes.SelectMany(node => FindProblems(status, node)));
+            .Concat(status.Nodes.SelectMany(node => FindProblems(status, node, hasPoolProblems: pool is { Problems.IsEmpty: false })))
+            .Concat(FindProblems(pool));
         return status with
         {
             HasQuorum = hasQuorum,
             Problems = [.. hasQuorum ? problems : problems.Prepend("The cluster has no quorum. Start the unreachable nodes.")],
             Warnings = status.Nodes.Length == 1 ? [] : FindRejoinWarnings(status),
-            Nodes = [.. status.Nodes.Select(node => node with { SafeToStop = hasQuorum && outsiders.Length == 0 && IsSafeToStop(status, node) })],
+            UnderReplicatedBlobs = pool?.UnderReplicated.Blobs,
+            UnderReplicatedBytes = pool?.UnderReplicated.Bytes,
+            Nodes = [.. status.Nodes.Select(node => node with { SafeToStop = hasQuorum && outsiders.Length == 0 && IsSafeToStop(status, node) && IsDispensable(pool, node) })],
         };
     }
 
@@ -30,7 +38,13 @@ internal static class ClusterAssessment
         => $"The configuration of node {node} names no other node. If {node} loses its disks, it will start a separate, empty store. "
             + "Add the other nodes to its cluster.peers and restart it.";
 
-    private static IEnumerable<string> FindProblems(ClusterStatus status, ClusterNodeStatus node)
+    // Until the check has finished, the pool may not have counted every blob that lacks shards.
+    private static ImmutableArray<string> FindProblems(PoolStatus? pool)
+        => pool is { IsSurveying: true, Problems.IsEmpty: true } ? ["The cluster is checking the placement of all objects after a change of its disks."] : pool?.Problems ?? [];
+
+    private static bool IsDispensable(PoolStatus? pool, ClusterNodeStatus node) => pool is null || node.State == "expected" || pool.Nodes.GetValueOrDefault(node.Id).IsDispensable;
+
+    private static IEnumerable<string> FindProblems(ClusterStatus status, ClusterNodeStatus node, bool hasPoolProblems)
     {
         var problem = node switch
         {
@@ -42,7 +56,9 @@ internal static class ClusterAssessment
             { Health: { IsReady: false } or { MetadataLag: null } } => $"Node {node.Id} is not ready.",
             _ => MayLackReplicas(status, node) ? $"Node {node.Id} has not confirmed that it has all its replicas." : null,
         };
-        var failedChecks = (node.Health?.Problems ?? []).Select(check => $"Node {node.Id}: {check}");
+        var failedChecks = (node.Health?.Problems ?? [])
+            .Where(check => !hasPoolProblems || !Array.Exists(PoolChecks, name => check.StartsWith(name, StringComparison.Ordinal)))
+            .Select(check => $"Node {node.Id}: {check}");
         return problem is null ? failedChecks : failedChecks.Prepend(problem);
     }
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Cluster.Blobs;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Log;
@@ -10,15 +9,13 @@ using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
-using BleepStore.Storage;
-using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Cluster;
 
-/// <summary>The local cluster node: a metadata replica that follows the commit log in etcd, and this node's share of the blobs.</summary>
+/// <summary>The local cluster node: a metadata replica that follows the commit log in etcd, and this node's link to the disk pool.</summary>
 internal sealed class ClusterNode : IAsyncDisposable
 {
     private static readonly TimeSpan MembershipPollInterval = TimeSpan.FromSeconds(2);
@@ -36,7 +33,6 @@ internal sealed class ClusterNode : IAsyncDisposable
     private readonly PeerReplicas _peerReplicas;
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Task _membershipLoop;
-    private volatile ReplicatedObjectStorage? _storage;
     private volatile ClusterDisks? _disks;
     private volatile MetadataReplica? _replica;
     private volatile ReplicatedRowStore? _rows;
@@ -54,6 +50,12 @@ internal sealed class ClusterNode : IAsyncDisposable
     }
 
     public HealthExchange Health { get; }
+
+    /// <summary>The pool of all nodes' disks. Null until the storage is open, and if a cloud provider stores the object data.</summary>
+    public PoolObjectStorage? Pool { get => Replicas?.Pool; set => Replicas = value is null ? null : new NodeReplicas(_disks!, value); }
+
+    /// <summary>This node's part of the <see cref="Pool"/>, or null if there is no pool.</summary>
+    public NodeReplicas? Replicas { get; private set; }
 
     /// <summary>True if the configuration alone is enough to find the cluster after this node loses its disks.</summary>
     public bool CanRejoin => !_settings.Others.IsEmpty || _settings.Discovery is not null || _settings.Etcd is not null;
@@ -116,14 +118,9 @@ internal sealed class ClusterNode : IAsyncDisposable
             foreach (var peer in peers)
             {
                 using var client = new PeerClient(peer, _certificates, time);
-                try
+                if (await client.HasOnlineDiskAsync(cancellationToken))
                 {
-                    await client.FindLengthAsync(default, cancellationToken);
                     return true;
-                }
-                catch (HttpRequestException)
-                {
-                    // The peer is down, still starting, or waiting for the same reason.
                 }
             }
 
@@ -157,17 +154,6 @@ internal sealed class ClusterNode : IAsyncDisposable
         return rows;
     }
 
-    /// <summary>Wraps the local storage so that blobs are replicated across the cluster.</summary>
-    public async Task<IObjectStorage> ReplicateAsync(LocalObjectStorage local, TimeProvider time, CancellationToken cancellationToken)
-    {
-        _storage = ReplicatedObjectStorage.Start(_settings, _certificates, local, _server, time, _logger);
-        await RefreshMembershipAsync(cancellationToken);
-        return _storage;
-    }
-
-    /// <summary>The disk pool, once it is open. Null with cloud storage.</summary>
-    public PoolObjectStorage? Pool { get; set; }
-
     /// <summary>Serves the local disks to peers, and returns the disks of all nodes. The result owns <paramref name="local"/>.</summary>
     public async Task<IDiskSet> ShareDisksAsync(IDiskSet local, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -191,6 +177,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Queries the status of every node.</summary>
     public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken)
     {
+        var pool = Pool?.GetCurrentStatusAsync(cancellationToken);
         var members = await _membership.FindAsync(cancellationToken)
             ?? [.. PeerRegistry.GetPeers(_settings).Prepend(_settings.Self).Select(peer => new ClusterMember(MemberId: 0, peer, HasStarted: true))];
         var reports = Task.WhenAll(members.Select(member => Health.FindAsync(member.Peer, cancellationToken)));
@@ -200,7 +187,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         var status = await _membership.GetStatusAsync(_settings.Self, members, [.. rows], cancellationToken);
         status = status with { Nodes = [.. status.Nodes.Zip(await reports, static (node, report) => node with { Health = report })] };
         var outsiders = _detector.RejoiningNodes.Prepend(_settings.Self).Where(node => members.All(member => member.Peer.EtcdPeer != node.EtcdPeer));
-        return ClusterAssessment.Assess(status, [.. outsiders.Select(node => node.Id)]);
+        return ClusterAssessment.Assess(status, pool is null ? null : await pool, [.. outsiders.Select(node => node.Id)]);
     }
 
     /// <summary>Returns the number of log positions by which the local metadata trails the quorum, or null if that cannot be determined.</summary>
@@ -268,7 +255,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
         if (!isForced)
         {
-            var incomplete = _storage is null ? [] : await _storage.FindIncompleteAsync(leaving.Peer, cancellationToken);
+            ImmutableArray<string> incomplete = Pool is { } pool && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
+                ? [.. members.Where(member => member != leaving).Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id)]
+                : [];
             incomplete = incomplete.IsEmpty && _replica is { } rows ? await _peerReplicas.FindBehindAsync(rows.Sync(), leaving.Peer, cancellationToken) : incomplete;
             if (!incomplete.IsEmpty)
             {
@@ -382,7 +371,6 @@ internal sealed class ClusterNode : IAsyncDisposable
             }
 
             ImmutableArray<ClusterPeer> others = [.. otherMembers.Select(member => member.Peer)];
-            _storage?.SetPeers(others);
             _disks?.SetPeers(members.Select(member => member.Peer).Where(peer => peer.EtcdPeer != _settings.Self.EtcdPeer));
             try
             {

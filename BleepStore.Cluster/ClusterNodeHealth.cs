@@ -11,7 +11,7 @@ public sealed record ClusterNodeHealth
     /// <summary>The number of log positions by which the node's metadata trails the quorum, or null if the node cannot reach a quorum.</summary>
     public long? MetadataLag { get; init; }
 
-    /// <summary>The free space on the data disk, or null if it is unknown or a cloud provider stores the object data.</summary>
+    /// <summary>The space that object data may still use on the node's disks, or null if a cloud provider stores the object data.</summary>
     public long? FreeBytes { get; init; }
 
     /// <summary>True if the node's configuration lets it find the cluster after it loses its disks.</summary>
@@ -24,22 +24,22 @@ public sealed record ClusterNodeHealth
     public required ImmutableArray<string> Problems { get; init; }
 }
 
-/// <summary>The state of one node's blob replicas.</summary>
+/// <summary>The state of one node's shards. A shard is a full replica of a blob, or one piece of an erasure-coded blob.</summary>
 public sealed record ClusterReplicaHealth
 {
-    /// <summary>True while the node is looking for missing replicas, fetching them or replacing corrupt ones.</summary>
+    /// <summary>True while the node is looking for absent shards, or has <see cref="Missing"/> or <see cref="Corrupt"/> shards.</summary>
     public bool IsRepairing { get; init; }
 
-    /// <summary>The number of replicas that the node still has to fetch.</summary>
+    /// <summary>The number of under-replicated blobs of which the node could hold another shard.</summary>
     public long Missing { get; init; }
 
-    /// <summary>The number of corrupt replicas that await repair.</summary>
+    /// <summary>The number of shards on the node's disks that were found corrupt or absent and await repair.</summary>
     public long Corrupt { get; init; }
 
-    /// <summary>The number of blobs that the node needs and no node can supply.</summary>
+    /// <summary>The number of blobs in the cluster that have too few intact shards to be restored.</summary>
     public long Lost { get; init; }
 
-    /// <summary>The number of replicas fetched or replaced since the node started.</summary>
+    /// <summary>The number of shards that repair has written to the node since the node started.</summary>
     public long Repaired { get; init; }
 
     /// <summary>The time at which the node last finished verifying all its replicas, if it ever has.</summary>
@@ -48,6 +48,6 @@ public sealed record ClusterReplicaHealth
     /// <summary>The time since <see cref="LastScrubbed"/>, or since the node's first startup.</summary>
     public long ScrubAgeSeconds { get; init; }
 
-    /// <summary>The IDs of peers that may have missed a write from this node and have not been notified yet.</summary>
+    /// <summary>The IDs of peers that miss this node's writes because it cannot reach their disks.</summary>
     public required ImmutableArray<string> PeersBehind { get; init; }
 }

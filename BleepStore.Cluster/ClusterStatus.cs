@@ -13,7 +13,7 @@ public sealed record ClusterNodeStatus(string Id, string Addr, string State, ulo
     /// <summary>The node's configured failure domain, or null.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>True if the other nodes form a quorum, are all ready, and hold all their replicas.</summary>
+    /// <summary>True if the other nodes form a quorum, are all ready, lack no shards, and can serve every object without this node.</summary>
     public bool SafeToStop { get; init; }
 
     /// <summary>The node's own report, or null if it did not provide one.</summary>
@@ -38,6 +38,15 @@ public sealed record ClusterStatus(string NodeId, string? LeaderId, ulong Term, 
 
     /// <summary>The reasons why the cluster is degraded.</summary>
     public ImmutableArray<string> Problems { get; init; } = [];
+
+    /// <summary>
+    /// The number of blobs (the data of an object or of one of its parts) that have fewer intact, reachable shards than they should. Null if a
+    /// cloud provider stores the object data.
+    /// </summary>
+    public long? UnderReplicatedBlobs { get; init; }
+
+    /// <summary>The total length of the <see cref="UnderReplicatedBlobs"/>.</summary>
+    public long? UnderReplicatedBytes { get; init; }
 
     /// <summary>Configuration risks that do not affect the cluster's current health.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];

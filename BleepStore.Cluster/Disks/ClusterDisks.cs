@@ -33,6 +33,11 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
 
     public ImmutableArray<string> Nodes => Current.Nodes;
 
+    public RepairCounter Repairs { get; } = new();
+
+    /// <summary>The IDs of the members that this node cannot send shards to.</summary>
+    public ImmutableArray<string> OfflinePeers => [.. _links.Where(static link => !link.IsOnline).Select(static link => link.Peer.Id)];
+
     private Snapshot Current => _snapshot is var snapshot && snapshot.Source == local.Disks ? snapshot : Refresh();
 
     /// <summary>Starts serving the local disks and exchanges reports with the peers. Waits briefly for peers that are starting too.</summary>
@@ -97,7 +102,7 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
         lock (_lock)
         {
             var (before, source) = (_snapshot, local.Disks);
-            ImmutableArray<SharedDisk> own = [.. source.Cast<ILocalDisk>().Select(disk => before.Local.FirstOrDefault(shared => shared.Inner == disk) ?? new SharedDisk(disk, self))];
+            ImmutableArray<SharedDisk> own = [.. source.Cast<ILocalDisk>().Select(disk => before.Local.FirstOrDefault(shared => shared.Inner == disk) ?? new SharedDisk(disk, self, Repairs))];
 
             // A disk that was moved to another node can be reported by both nodes. The node on which it is online has it.
             var all = own.Concat<IDisk>(_links.SelectMany(static link => link.Disks));

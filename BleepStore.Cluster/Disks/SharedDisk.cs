@@ -3,39 +3,37 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>A disk of this node, with the node's ID and zone added to its status.</summary>
-internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self) : ILocalDisk
+/// <summary>A disk of this node as the cluster uses it. Its status names the node and zone, and its repairs are counted.</summary>
+internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounter repairs) : ILocalDisk
 {
-    private volatile Tuple<DiskStatus, DiskStatus>? _status;
-
     public ILocalDisk Inner => disk;
 
     public DiskId Id => disk.Id;
 
-    public DiskStatus Status
-    {
-        get
-        {
-            var (current, cached) = (disk.Status, _status);
-            if (!ReferenceEquals(cached?.Item1, current))
-            {
-                _status = cached = Tuple.Create(current, current with { Node = self.Id, Zone = self.Zone });
-            }
-
-            return cached!.Item2;
-        }
-    }
+    public DiskStatus Status => disk.Status is var status && (status.Node, status.Zone) == (self.Id, self.Zone) ? status : status with { Node = self.Id, Zone = self.Zone };
 
     public ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
-        => disk.WriteAsync(shard, content, length, isRepair, cancellationToken);
+        => isRepair ? RepairAsync(shard, content, length, cancellationToken) : disk.WriteAsync(shard, content, length, isRepair: false, cancellationToken);
 
     public ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken) => disk.OpenAsync(shard, offset, length, cancellationToken);
 
-    public ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken) => disk.VerifyAsync(shard, cancellationToken);
+    public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
+    {
+        var state = await disk.VerifyAsync(shard, cancellationToken);
+        repairs.OnVerified(shard.Id, state);
+        return state;
+    }
 
     public ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken) => disk.DeleteAsync(shard, cancellationToken);
 
     public IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken) => disk.ListAsync(cancellationToken);
 
     public ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken) => disk.LockAsync(shard, cancellationToken);
+
+    private async ValueTask<string> RepairAsync(BlobId shard, Stream content, long? length, CancellationToken cancellationToken)
+    {
+        var locator = await disk.WriteAsync(shard, content, length, isRepair: true, cancellationToken);
+        repairs.OnRepaired(shard);
+        return locator;
+    }
 }

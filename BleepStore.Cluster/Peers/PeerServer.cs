@@ -21,7 +21,6 @@ internal sealed class PeerServer : IAsyncDisposable
     private readonly WebApplication _server;
     private readonly Func<bool> _isNew;
     private readonly string _self;
-    private volatile RequestDelegate _blobs = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _disks = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _rows = Respond(StatusCodes.Status404NotFound);
     private volatile RequestDelegate _health = Respond(StatusCodes.Status503ServiceUnavailable);
@@ -67,9 +66,6 @@ internal sealed class PeerServer : IAsyncDisposable
         await server._server.StartAsync(cancellationToken);
         return server;
     }
-
-    /// <summary>Sets the handler for blob and repair requests.</summary>
-    public void MapBlobs(RequestDelegate handler) => _blobs = handler;
 
     /// <summary>Sets the handler for disk and shard requests.</summary>
     public void MapDisks(RequestDelegate handler) => _disks = handler;
@@ -117,7 +113,9 @@ internal sealed class PeerServer : IAsyncDisposable
         PeerProtocol.Rows => _rows(context),
         PeerProtocol.Health => _health(context),
         { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),
-        _ => _blobs(context),
+
+        // Not 404. An older release would take that as proof that this node has no replica of a blob.
+        _ => Respond(StatusCodes.Status503ServiceUnavailable)(context),
     };
 
     private Task WriteStateAsync(HttpContext context)

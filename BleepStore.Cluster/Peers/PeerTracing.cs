@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using BleepStore.Cluster.Disks;
 using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Cluster.Peers;
@@ -11,7 +12,7 @@ internal static class PeerTracing
         if (Activity.Current is { Kind: ActivityKind.Server, IsAllDataRequested: true } span)
         {
             var (method, path) = (context.Request.Method, context.Request.Path);
-            span.DisplayName = $"peer {method} {(path.StartsWithSegments(PeerProtocol.Blobs, StringComparison.Ordinal) ? PeerProtocol.Blobs : path.Value)}";
+            span.DisplayName = $"peer {method} {(path.StartsWithSegments(DiskProtocol.Root, StringComparison.Ordinal) ? DiskProtocol.Root : path.Value)}";
             span.SetTag("http.request.method", method).SetTag("url.path", path.Value);
         }
 

@@ -9,6 +9,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     private static readonly TimeSpan FullCountDelay = TimeSpan.FromSeconds(30);
 
     private volatile Counts? _queued;
+    private volatile NodeCensus? _nodes;
     private volatile Counts? _onOfflineDisks;
 
     public PoolStatus Status
@@ -26,6 +27,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Queued = queued.All,
                 IsSurveying = _queued is null || !layout.Map.IsSurveyed || (isOutage && offline is null),
                 RepairedShards = repairer.ShardsWritten,
+                Nodes = _nodes?.Describe(layout) ?? [],
             };
             return status with { Problems = [.. FindProblems(layout, status)] };
 
@@ -43,12 +45,14 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     public async ValueTask CountQueueAsync(CancellationToken cancellationToken)
     {
         var (layout, counts) = (pool.Layout, new Counts());
+        var nodes = new NodeCensus(layout);
         await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
         {
-            counts = counts.Add(layout, blob);
+            (var before, counts) = (counts, counts.Add(layout, blob));
+            nodes.Add(blob, isUnderReplicated: counts.UnderReplicated != before.UnderReplicated);
         }
 
-        _queued = counts;
+        (_queued, _nodes) = (counts, nodes);
     }
 
     /// <summary>Counts the blobs that are not queued but have shards on disks that have been offline for a while.</summary>

@@ -9,6 +9,9 @@ namespace BleepStore.Storage.Pool;
 /// </summary>
 internal sealed class PoolObjectStorage : IObjectStorage
 {
+    /// <summary>The longest repair queue that <see cref="RefreshStatusAsync"/> recounts. A longer one is counted only in the background.</summary>
+    public const int MaxRecountedBlobs = 100_000;
+
     private readonly PoolWriter _writer;
     private readonly PoolReader _reader;
 
@@ -86,7 +89,6 @@ internal sealed class PoolObjectStorage : IObjectStorage
     /// <summary>Registers new disks and recounts the repair queue.</summary>
     public async ValueTask<PoolStatus> RefreshStatusAsync(CancellationToken cancellationToken)
     {
-        const int MaxRecountedBlobs = 100_000;
         await Context.RefreshAsync(cancellationToken);
         Supervisor.Observe();
         if (!Context.Options.IsReadOnly)

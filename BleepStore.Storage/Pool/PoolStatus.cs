@@ -54,6 +54,9 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <summary>The number of shards that this process has rebuilt or moved.</summary>
     public long RepairedShards { get; init; }
 
+    /// <summary>Each node's share of the repair queue, by node ID. A node that has not been counted yet is absent.</summary>
+    public ImmutableDictionary<string, NodeShards> Nodes { get; init; } = [];
+
     /// <summary>The reasons why the pool is degraded, as sentences for operators.</summary>
     public ImmutableArray<string> Problems { get; init; } = [];
 }

@@ -1,4 +1,5 @@
 using BleepStore.Cluster;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Tests.Cluster;
 
@@ -30,9 +31,24 @@ public sealed class ClusterAssessmentTests
 
     [Fact]
     public void A_node_that_is_not_a_member_does_not_report_a_healthy_cluster()
-        => ClusterAssessment.Assess(Assess("ok ok"), "c").Problems.ShouldHaveSingleItem().ShouldContain("c is not a member");
+        => ClusterAssessment.Assess(Assess("ok ok"), pool: null, "c").Problems.ShouldHaveSingleItem().ShouldContain("c is not a member");
 
-    internal static ClusterStatus Assess(string nodes) => ClusterAssessment.Assess(new ClusterStatus("a", "a", Term: 1, CommitIndex: 1, [.. nodes.Split(' ').Select(Node)]));
+    [Fact]
+    public void A_node_is_not_safe_to_stop_if_a_blob_needs_it()
+    {
+        var pool = new PoolStatus(new ErasureCode(1, 2), default, []) { UnderReplicated = new BlobTally(2, 100), Problems = ["2 blobs have reduced redundancy."] };
+        var status = Assess("ok ok ok", pool with { Nodes = pool.Nodes.Add("a", new NodeShards(0, 0, IsDispensable: true)).Add("b", default) });
+
+        status.Nodes.Select(node => node.SafeToStop).ShouldBe([true, false, false]);
+        (status.UnderReplicatedBlobs, status.UnderReplicatedBytes, status.IsDegraded).ShouldBe((2, 100, true));
+    }
+
+    [Fact]
+    public void A_cluster_is_not_healthy_before_it_has_checked_the_placement_of_its_blobs()
+        => Assess("ok ok ok", new PoolStatus(new ErasureCode(1, 2), default, []) { IsSurveying = true }).IsDegraded.ShouldBeTrue();
+
+    internal static ClusterStatus Assess(string nodes, PoolStatus? pool = null)
+        => ClusterAssessment.Assess(new ClusterStatus("a", "a", Term: 1, CommitIndex: 1, [.. nodes.Split(' ').Select(Node)]), pool);
 
     private static ClusterNodeStatus Node(string condition, int index)
     {

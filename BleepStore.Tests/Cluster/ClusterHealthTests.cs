@@ -22,7 +22,7 @@ public sealed class ClusterHealthTests
     public async Task A_cluster_reports_corruption_refills_lost_nodes_and_lost_quorum()
     {
         await using var cluster = new InProcessCluster(count: 3);
-        Array.ForEach(cluster.Nodes, node => node.Settings["scrub.interval"] = "1s");
+        Array.ForEach(cluster.Nodes, node => (node.Settings["scrub.interval"], node.Settings["storage.local.pack_threshold"]) = ("1s", "0"));
         await cluster.StartAsync();
         for (var index = 0; index < Objects; index++)
         {
@@ -75,6 +75,11 @@ public sealed class ClusterHealthTests
         var (exitCode, output) = await nodes[0].RunAsync("cluster", "status", "--check");
         exitCode.ShouldBe(ExitCodes.Failure);
         output.ShouldContain("degraded: Node n2 is unreachable.");
+        await nodes[0].PutAsync("missed", TestBytes.Make(30_000));
+        var status = await InProcessCluster.GetStatusAsync(nodes[0]);
+        ((long)status["under_replicated_blobs"]!).ShouldBeGreaterThanOrEqualTo(1);
+        ((long)status["under_replicated_bytes"]!).ShouldBeGreaterThanOrEqualTo(30_000);
+        await nodes[0].DeleteAsync("missed");
         await nodes[0].DeleteAsync("key0");
         await TestTimeout.UntilAsync(() => InProcessCluster.BlobFiles(nodes[1]).Length == Objects - 1);
 
@@ -110,7 +115,8 @@ public sealed class ClusterHealthTests
     private static async Task TheQuorumIsLostAsync(Deployment[] nodes)
     {
         Directory.Move(nodes[1].Objects, nodes[1].Objects + ".unmounted");
-        await WaitUntilNotReadyAsync(nodes[1]);
+        await TestTimeout.UntilAsync(async () => (await nodes[0].RunAsync("cluster", "status", "--check")).Output.Contains("is offline", StringComparison.Ordinal));
+        await nodes[1].ShouldHaveAsync("key1", TestBytes.Make(20_000));
         await nodes[1].StopAsync();
         await nodes[2].StopAsync();
 

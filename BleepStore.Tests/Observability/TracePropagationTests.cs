@@ -69,7 +69,7 @@ public sealed class TracePropagationTests
         await using var content = new MemoryStream(new byte[100]);
 
         using (Source.StartActivity("client"))
-            await nodes.Storages[0].WriteAsync(new BlobAddress("photos", "a", new BlobId(1)), content, content.Length, Token);
+            await nodes[0].Pool.WriteAsync(new BlobAddress("photos", "a", new BlobId(1)), content, content.Length, Token);
 
         await TestTimeout.UntilAsync(() => _spans.Any(span => PathOf(span).StartsWith("client > PUT > peer PUT", StringComparison.Ordinal)));
     }

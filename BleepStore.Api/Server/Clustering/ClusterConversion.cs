@@ -1,6 +1,5 @@
 using System.Text;
 using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Maintenance.Migration;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
@@ -9,30 +8,22 @@ using BleepStore.Api.Server.RootKeys;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Files;
-using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Storage;
-using BleepStore.Storage.Local;
-using BlobWriter = BleepStore.Api.Rules.Content.BlobWriter;
 
 namespace BleepStore.Api.Server.Clustering;
 
 /// <summary>
-/// Converts a standalone store into a one-node cluster: copies its metadata rows to the cluster, and moves each blob that is in a pack (a file that
-/// holds many small blobs) to its own file. A conversion that is interrupted before the old database is renamed restarts from the beginning.
+/// Converts a standalone store into a one-node cluster by copying its metadata rows to the cluster. The object data stays in place.
+/// A conversion that is interrupted before the old database is renamed restarts from the beginning.
 /// </summary>
 internal sealed class ClusterConversion : IAsyncDisposable
 {
     private const string OldDatabaseSuffix = ".before-cluster";
-    private const int OwnersPerPage = 400;
-    private const int MaxConcurrentBlobs = 32;
 
     private readonly string _database;
     private readonly string _markerPath;
     private readonly SqliteMetadataStore _store;
-    private readonly List<StoredBlob> _packed = [];
     private bool _isDisposed;
 
     private ClusterConversion(string database, string markerPath)
@@ -149,57 +140,12 @@ internal sealed class ClusterConversion : IAsyncDisposable
         PeerRegistry.Save(cluster, []);
     }
 
-    /// <summary>Copies each packed blob to its own file.</summary>
-    private async Task UnpackAsync(IMetadataStore metadata, LocalObjectStorage storage, CancellationToken cancellationToken)
+    /// <summary>Renames the old database, which completes the conversion.</summary>
+    public async Task FinishAsync()
     {
-        var owned = new OwnedSegments(metadata);
-        for (UInt128? after = null; await metadata.ListBlobOwnersAsync(after, OwnersPerPage, cancellationToken) is { IsEmpty: false } owners; after = owners[^1].BlobId)
-        {
-            var packed = new List<StoredBlob>();
-            foreach (var owner in owners)
-            {
-                if (await owned.FindAsync(owner, cancellationToken) is { Segment: { Kind: SegmentKind.Blob, Locator.Length: > 0 } segment })
-                {
-                    packed.Add(BlobWriter.ToBlob(segment));
-                }
-            }
-
-            var locations = new BlobPlace[packed.Count];
-            await Parallel.ForAsync(0, locations.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken }, async (index, token) =>
-            {
-                var blob = packed[index];
-                if (await storage.FindLengthAsync(blob.Id, token) is null)
-                {
-                    await using var content = await storage.OpenAsync(blob, 0, blob.Length, token) ?? throw new BlobCorruptException(blob.Id, "the blob is missing", isAbsent: true);
-                    await storage.WriteAsync(new BlobAddress("", "", blob.Id), content, blob.Length, token);
-                }
-
-                locations[index] = new BlobPlace(blob.Id.Value, storage.Name, Locator: "", blob.StoredLength);
-            });
-            if (locations.Length > 0)
-            {
-                await metadata.ExecuteAsync(new MoveBlobs { Time = TimeProvider.System.GetUtcNow(), Places = [.. locations] }, cancellationToken);
-                _packed.AddRange(packed);
-            }
-        }
-    }
-
-    /// <summary>Renames the old database and frees the space used by packs.</summary>
-    /// <param name="ownsStorage">False to keep the packs, because another database may reference them.</param>
-    public async Task FinishAsync(IMetadataStore metadata, IObjectStorage storage, bool ownsStorage, CancellationToken cancellationToken)
-    {
-        if (storage is LocalObjectStorage local)
-        {
-            await UnpackAsync(metadata, local, cancellationToken);
-        }
-
         await DisposeAsync();
         MetadataCopy.MoveAside(_database, OldDatabaseSuffix);
         File.Delete(_markerPath);
-        foreach (var blob in ownsStorage ? _packed : [])
-        {
-            await storage.DeleteAsync(blob, cancellationToken);
-        }
     }
 
     /// <inheritdoc/>

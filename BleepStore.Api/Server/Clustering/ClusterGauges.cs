@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using BleepStore.Api.Maintenance.Integrity;
 using BleepStore.Api.Server.Observability.Metrics;
 using BleepStore.Cluster;
-using BleepStore.Cluster.Blobs;
+using BleepStore.Cluster.Disks;
 
 namespace BleepStore.Api.Server.Clustering;
 
@@ -11,7 +11,7 @@ internal sealed class ClusterGauges
 {
     private readonly Meter _meter;
 
-    public ClusterGauges(StoreInstruments instruments, ClusterMonitor monitor, IntegrityChecks checks, ReplicatedObjectStorage? storage = null)
+    public ClusterGauges(StoreInstruments instruments, ClusterMonitor monitor, IntegrityChecks checks, NodeReplicas? replicas = null)
     {
         _meter = instruments.Meter;
         Add("bleepstore_cluster_members", "Cluster members.", () => monitor.Latest?.Nodes.Length);
@@ -21,20 +21,20 @@ internal sealed class ClusterGauges
         AddFlag("bleepstore_cluster_degraded", "1 if any node has a problem.", () => monitor.Latest?.IsDegraded);
         AddFlag("bleepstore_cluster_safe_to_stop", "1 if the cluster can serve all data without this node.", () => Self()?.SafeToStop);
         Add("bleepstore_cluster_metadata_lag", "Number of commit log positions by which this node's metadata lags behind the quorum.", () => Self()?.Health?.MetadataLag);
-        if (storage is null)
+        if (replicas is null)
         {
             return;
         }
 
-        AddFlag("bleepstore_cluster_repairing", "1 while this node is checking, fetching or replacing replicas.", () => storage.IsRepairing);
-        Add("bleepstore_cluster_missing_replicas", "Replicas that this node still has to fetch.", () => storage.Repair.MissingReplicas);
-        Add("bleepstore_cluster_corrupt_replicas", "Corrupt replicas on this node that await repair.", () => storage.Healer.Pending);
-        Add("bleepstore_cluster_lost_blobs", "Blobs that this node needs and no node can supply.", () => storage.Repair.LostBlobs);
+        AddFlag("bleepstore_cluster_repairing", "1 while this node is looking for absent shards, or has missing or corrupt ones.", () => replicas.Describe().IsRepairing);
+        Add("bleepstore_cluster_missing_replicas", "Under-replicated blobs of which this node could hold another shard.", () => replicas.Describe().Missing);
+        Add("bleepstore_cluster_corrupt_replicas", "Corrupt or absent shards on this node that await repair.", () => replicas.Describe().Corrupt);
+        Add("bleepstore_cluster_lost_blobs", "Blobs that have too few intact shards to be restored.", () => replicas.Describe().Lost);
         Add("bleepstore_cluster_scrub_age_seconds", "Time since this node's last complete scrub, or its first startup.", () => (long)checks.Progress.Age.TotalSeconds);
         _meter.CreateObservableCounter<long>(
             "bleepstore_cluster_repaired_replicas_total",
-            () => [Repairs("missing", storage.Healer.Fetched), Repairs("corrupt", storage.Healer.Replaced)],
-            description: "Replicas that this node rebuilt from its peers, by reason.");
+            () => [Repairs("missing", replicas.Repairs.Added), Repairs("corrupt", replicas.Repairs.Replaced)],
+            description: "Shards that repair has written to this node, by reason.");
 
         ClusterNodeStatus? Self() => monitor.Latest is { } status ? status.Nodes.FirstOrDefault(node => node.Id == status.NodeId) : null;
     }

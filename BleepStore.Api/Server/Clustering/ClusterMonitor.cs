@@ -1,11 +1,9 @@
-using BleepStore.Api.Server.Hosting;
 using BleepStore.Cluster;
-using BleepStore.Cluster.Blobs;
 
 namespace BleepStore.Api.Server.Clustering;
 
 /// <summary>Polls the cluster status for metrics and health checks, and logs when the cluster degrades or recovers.</summary>
-internal sealed partial class ClusterMonitor(ClusterNode node, OpenedStore store, TimeProvider time, ILogger<ClusterMonitor> logger) : BackgroundService
+internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time, ILogger<ClusterMonitor> logger) : BackgroundService
 {
     private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
@@ -50,8 +48,6 @@ internal sealed partial class ClusterMonitor(ClusterNode node, OpenedStore store
         {
             if (previous?.Nodes.Any(known => known.Addr == member.Addr && known.Health is not null) == true)
             {
-                // The unreachable node may have failed before sending the third replica of its last writes. Check whether this node lacks any replicas.
-                (store.Storage as ReplicatedObjectStorage)?.Repair.RequestPass();
                 Log.ContactLost(logger, member.Id);
             }
         }

@@ -1,16 +1,17 @@
 using BleepStore.Api.Maintenance;
-using BleepStore.Cluster.Blobs;
+using BleepStore.Cluster.Disks;
 
 namespace BleepStore.Api.Server.Clustering;
 
-/// <summary>Reports this node as degraded until it has confirmed that it holds all the replicas assigned to it.</summary>
-internal sealed class ReplicasCondition(ReplicatedObjectStorage storage) : IHealthCondition
+/// <summary>Reports this node as degraded until it has confirmed that it lacks no shards.</summary>
+internal sealed class ReplicasCondition(NodeReplicas replicas) : IHealthCondition
 {
     public string Name => "replicas";
 
-    public string? FindProblem() => !storage.IsRepairing ? null : (storage.Repair.MissingReplicas, storage.Healer.Pending) switch
+    public string? FindProblem() => replicas.Describe() switch
     {
-        (0, 0) => "The search for missing replicas has not finished. Keep the other nodes running.",
-        var (missing, corrupt) => $"{missing} missing and {corrupt} corrupt replicas await repair. Keep the other nodes running.",
+        { IsRepairing: false } => null,
+        { Missing: 0, Corrupt: 0 } => "The search for missing shards has not finished. Keep the other nodes running.",
+        var state => $"{state.Missing} missing and {state.Corrupt} corrupt shards await repair. Keep the other nodes running.",
     };
 }

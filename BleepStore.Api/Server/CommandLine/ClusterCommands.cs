@@ -26,7 +26,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         Request("replace", "Remove a node and add its replacement. Start the new node after this command.", [_node, _address, _force], ReplaceAsync),
         cli.CreateConfigured(
             "recover",
-            "Turn this node into a single-node cluster after a permanent loss of quorum (offline). The other nodes must rejoin with empty data directories.",
+            "Turn this node into a single-node cluster after a permanent loss of quorum (offline). The other nodes must rejoin with an empty cluster.data_dir.",
             [],
             (_, options, cancellationToken) => RecoverAsync(options.Cluster, cancellationToken)),
         cli.CreateConfigured("to-standalone", "Convert the last node of a cluster to a standalone server (offline).", [_discardEvents], ConvertAsync),
@@ -56,7 +56,9 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             throw new StartException(ExitCodes.StoreUnavailable, e.Message, e);
         }
 
-        return await cli.PrintAsync("This node will restart as a single-node cluster with its current data. Then add the other nodes, with empty data directories: bleepstore cluster add ADDRESS");
+        return await cli.PrintAsync(
+            "This node will restart as a single-node cluster with its current data. Keep the object data of the other nodes, because this node may not hold all of it. "
+            + "Empty only their cluster.data_dir, and add them: bleepstore cluster add ADDRESS");
     }
 
     private async Task<string> AddAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)

@@ -81,7 +81,7 @@ internal static class OpenedStoreRegistration
 
         if (store.Cluster is { } node)
         {
-            services.AddCluster(node, store.Storage, options.Cluster!, environment.Time);
+            services.AddCluster(node);
         }
 
         if (store.Metadata.IsShared)

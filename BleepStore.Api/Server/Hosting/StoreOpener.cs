@@ -171,12 +171,12 @@ internal static partial class StoreOpener
             var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
             await new AuthSettingsValidator(metadata, rootKey, options).ValidateAsync(cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
-            var ownsStorage = await ownership.InitializeAsync(isNewStorage: storageFactory.StoreId is null, cancellationToken);
+            await ownership.InitializeAsync(isNewStorage: storageFactory.StoreId is null, cancellationToken);
             var boot = await BeginBootAsync(metadata, storageFactory, storeId, registerServer: metadata.IsShared, environment.Time, cancellationToken);
             storage = await storageFactory.OpenAsync(cancellationToken);
             if (conversion is not null)
             {
-                await conversion.FinishAsync(metadata, storage, ownsStorage, cancellationToken);
+                await conversion.FinishAsync();
             }
 
             using (var rotation = RootKeyRotation.Of(options, environment, metadata, rootKey))

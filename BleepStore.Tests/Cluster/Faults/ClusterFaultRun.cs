@@ -10,7 +10,7 @@ namespace BleepStore.Tests.Cluster.Faults;
 /// Injects random faults into a three-node cluster while clients read and write through every node. The run needs its own network namespace
 /// to create partitions. Its first output line is the result, and its last line has the totals.
 /// </summary>
-/// <param name="seed">Selects the faults. A seed that is divisible by three uses an external etcd.</param>
+/// <param name="seed">Selects the faults. A seed that is divisible by three uses an external etcd. Nodes have three disks, or one if it is divisible by seven.</param>
 /// <param name="length">How long to inject faults.</param>
 /// <param name="pause">The delay after each client request, which limits the load.</param>
 internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
@@ -30,6 +30,10 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     private readonly SortedDictionary<string, int> _faults = new(StringComparer.Ordinal);
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("bleepstore-faults-");
     private readonly List<ServerProcess> _servers = [];
+
+    /// <summary>The steps that complete a round's faults, once all nodes serve again.</summary>
+    private readonly List<Func<Task>> _followUps = [];
+    private PoolFaults _pool = null!;
     private ExternalEtcd? _etcd;
     private bool _isUpgraded = string.IsNullOrEmpty(OtherRelease);
 
@@ -42,6 +46,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
         using var network = new FaultNetwork(Machines);
         CrashClient[] clients = [.. Enumerable.Range(0, Machines).Select(machine => new CrashClient { Endpoint = new Uri($"http://{FaultNetwork.AddressOf(machine)}:{Text(Port)}") })];
         var clocks = new ClockFaults(_data.FullName, clients);
+        using var pool = _pool = new PoolFaults([.. Enumerable.Range(0, Machines).Select(FolderOf)], disksPerNode: _isUpgraded && seed % 7 != 0 ? 3 : 1, _random);
         var started = Stopwatch.StartNew();
         try
         {
@@ -89,6 +94,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
         var registers = new RegisterClients(clients, seed, pause);
         var crowd = new CrashWorkload(clients, seed, pause);
         var disks = new DiskFaults(_random);
+        var audit = new ShardAudit(FolderOf(0), [.. Enumerable.Range(0, Machines).Select(machine => _pool.DisksOf(machine).ToArray())], hasExternalEtcd: _etcd is not null);
         for (var round = 0; started.Elapsed < length || !_isUpgraded; round++)
         {
             // Older releases do not survive damage. The others must repair all of it before another node is damaged.
@@ -104,7 +110,16 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
                 _isUpgraded = true;
             }
 
-            var heal = isDamaging ? await DamageAsync(seed + (round / 2), clocks, disks) : await BreakAsync(network);
+            // The faults of an odd round hit a drain or a change of the code.
+            var drained = round % 4 == 1 && _pool.HasSeveralDisks ? await _pool.DrainAsync(_random.Next(Machines)) : null;
+            Count("drains", drained is null ? 0 : 1);
+            if (round % 4 == 3 && _isUpgraded)
+            {
+                _pool.ChangeCode();
+                await RestartAsync("code changes", clients);
+            }
+
+            var heal = isDamaging ? await DamageAsync(seed + (round / 2), clocks, disks, clients) : await BreakAsync(network);
             await Task.Delay(_random.Next(500, 6000), CancellationToken.None);
             if (_random.Next(3) == 0)
             {
@@ -119,10 +134,23 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             }
 
             await WaitUntilAllServeAsync(clients);
+            foreach (var step in _followUps)
+            {
+                await step();
+            }
+
+            _followUps.Clear();
             await end.CancelAsync();
             await requests;
             await crowd.EndAsync();
             await WaitUntilHealthyAsync(network, clients);
+            await (drained is null ? Task.CompletedTask : _pool.WaitUntilDrainedAsync(drained));
+            if (_isUpgraded && await audit.FindContradictionAsync(() => WaitUntilHealthyAsync(network, clients), drained) is { } untrue)
+            {
+                return untrue;
+            }
+
+            await (drained is null ? Task.CompletedTask : _pool.ActivateAsync(drained));
             await crowd.VerifyAsync(CancellationToken.None);
             if (registers.FindContradiction() is { } contradiction)
             {
@@ -134,7 +162,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
                 return wrong;
             }
 
-            _faults["rounds"] = _faults.GetValueOrDefault("rounds") + 1;
+            (_faults["rounds"], _faults["shards audited"]) = (round + 1, audit.Shards);
             (_faults["requests to registers answered"], _faults["not answered"], _faults["changes acknowledged"]) = (registers.Answered, registers.Unanswered, crowd.Acknowledged);
             _faults["ms at most"] = (int)registers.Longest.TotalMilliseconds;
         }
@@ -143,16 +171,17 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     }
 
     /// <summary>Damages one node's data or clock, taking each kind of damage in turn. Returns the action that ends the fault.</summary>
-    private async Task<Func<Task>> DamageAsync(int turn, ClockFaults clocks, DiskFaults disks)
+    private async Task<Func<Task>> DamageAsync(int turn, ClockFaults clocks, DiskFaults disks, CrashClient[] clients)
     {
         var victim = _random.Next(Machines);
-        switch (turn % 4)
+        switch (turn % 5)
         {
             case 0:
                 Count("clock skews");
                 return await clocks.SkewAsync(victim, isAhead: _random.Next(3) > 0);
             case 1:
-                Count("bit flips in blobs", disks.CorruptBlobs(FolderOf(victim)));
+                Count("bit flips in blobs", disks.CorruptBlobs(_pool.DisksOf(victim)));
+                _followUps.Add(() => _pool.ScrubAsync(victim));
                 Count("bit flips in metadata", disks.CorruptMetadata(FolderOf(victim)));
                 await Task.Delay(_random.Next(4000), CancellationToken.None);
 
@@ -165,6 +194,10 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
                 await resume();
                 await Task.Delay(_random.Next(6000, 9000), CancellationToken.None);
                 return await KillAsync("rollbacks", victim, DiskFaults.Restore);
+            case 4 when _pool.HasSeveralDisks:
+                Count("lost disks");
+                _followUps.AddRange(_pool.LoseDisk(victim), () => RestartAsync("kills during repair", clients));
+                return () => Task.CompletedTask;
             default:
                 return await KillAsync("emptied", victim, static directory => Directory.Delete(directory, recursive: true));
         }
@@ -174,9 +207,10 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     private async Task WaitUntilHealthyAsync(FaultNetwork network, CrashClient[] clients)
     {
         var launcher = network.LauncherOf(0);
+        var environment = new Dictionary<string, string>(StringComparer.Ordinal) { ["BLEEPSTORE__SERVER__ADMIN_TOKEN"] = PoolFaults.AdminToken };
         var status = new ToolCommand(launcher[0], [.. launcher[1..], RepositoryPaths.ServerExecutable, "cluster", "status", "--wait", "--timeout", "10s", "--url", "http://127.0.0.1:9001"]);
         var since = Stopwatch.StartNew();
-        while (_isUpgraded && await ToolProcess.RunAsync(status, CancellationToken.None) is { ExitCode: not 0 } result)
+        while (_isUpgraded && await ToolProcess.RunAsync(status with { Environment = environment }, CancellationToken.None) is { ExitCode: not 0 } result)
         {
             if (since.Elapsed > Recovery || result.ExitCode != 1)
             {
@@ -239,6 +273,13 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             server.Relaunch();
             return Task.CompletedTask;
         };
+    }
+
+    private async Task RestartAsync(string name, CrashClient[] clients)
+    {
+        await Task.Delay(_random.Next(2000), CancellationToken.None);
+        await (await KillAsync(name, _random.Next(Machines)))();
+        await WaitUntilAllServeAsync(clients);
     }
 
     private Func<Task> Pause(string name, int[] processes)
@@ -351,6 +392,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
         }
 
         clocks.Configure(machine, settings);
+        _pool.Configure(machine, settings);
         var executable = OtherRelease is { Length: > 0 } older ? older : RepositoryPaths.ServerExecutable;
         return new ServerProcessOptions { Executable = executable, DataDirectory = FolderOf(machine), Environment = settings, Host = "0.0.0.0", Port = Port, Launcher = network.LauncherOf(machine) };
     }

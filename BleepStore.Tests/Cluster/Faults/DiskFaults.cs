@@ -7,8 +7,6 @@ internal sealed class DiskFaults(Random random)
 {
     private const int Flips = 20;
 
-    private readonly HashSet<string> _corruptedBlobs = [];
-
     /// <summary>Copies the directory of a paused or stopped node.</summary>
     public static Task SaveAsync(string directory)
         => ToolProcess.RunSuccessfullyAsync(new ToolCommand("cp", ["-a", "--sparse=always", directory, directory + ".snapshot"]), CancellationToken.None);
@@ -19,13 +17,13 @@ internal sealed class DiskFaults(Random random)
         Directory.Move(directory + ".snapshot", directory);
     }
 
-    /// <summary>Corrupts some blobs, each on at most one node, and returns their number.</summary>
-    public int CorruptBlobs(string directory)
+    /// <summary>Corrupts some shard files and packs on a node's disks, and returns their number.</summary>
+    public int CorruptBlobs(IEnumerable<string> disks)
     {
-        var blobs = Directory.GetDirectories(Path.Join(directory, "objects"), "??").SelectMany(Directory.GetFiles).ToArray();
+        var blobs = disks.SelectMany(disk => Directory.GetDirectories(disk, "??").Append(Path.Join(disk, "packs"))).Where(Directory.Exists).SelectMany(Directory.GetFiles).ToArray();
         var choices = new Random(random.Next());
         choices.Shuffle(blobs);
-        return blobs.Take(Flips).Count(path => _corruptedBlobs.Add(Path.GetFileName(path)) && TryFlip(path, choices));
+        return blobs.Take(Flips).Count(path => TryFlip(path, choices));
     }
 
     /// <summary>Corrupts the metadata replica or its WAL, and returns the number of flipped bits.</summary>
@@ -40,8 +38,13 @@ internal sealed class DiskFaults(Random random)
     {
         try
         {
-            BitFlips.At(path, choices.NextInt64(new FileInfo(path).Length), choices.Next(8));
-            return true;
+            var length = new FileInfo(path).Length;
+            if (length > 0)
+            {
+                BitFlips.At(path, choices.NextInt64(length), choices.Next(8));
+            }
+
+            return length > 0;
         }
         catch (FileNotFoundException)
         {

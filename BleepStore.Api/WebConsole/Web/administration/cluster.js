@@ -41,11 +41,17 @@ const summary = status => [
       ['Quorum', status.has_quorum ? 'Yes' : badge('No', 'bad')],
       ['Leader', status.leader_id],
       ['Members', number(status.nodes.length)],
+      ['Under-replicated', underReplicated(status)],
     ]),
   ),
   messages('Problems', status.problems),
   messages('Warnings', status.warnings),
 ];
+
+function underReplicated({ under_replicated_blobs: blobs, under_replicated_bytes: size }) {
+  if (blobs > 0) return badge(`${count(blobs, 'blob')}, ${bytes(size)}`, 'bad');
+  return blobs === 0 ? 'None' : undefined;
+}
 
 const messages = (title, all) => all.length > 0 && group(title, h('ul', { class: 'messages' }, all.map(text => h('li', {}, text))));
 

@@ -1,0 +1,43 @@
+using BleepStore.Metadata;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Cluster.Disks;
+
+/// <summary>What cluster administration needs from the disk pool.</summary>
+internal static class PoolQueries
+{
+    private static readonly TimeSpan RecountTimeout = TimeSpan.FromSeconds(4);
+
+    /// <summary>Recounts the repair queue. If that fails or the queue is too long, returns the earlier counts, in which no node is dispensable.</summary>
+    public static async Task<PoolStatus> GetCurrentStatusAsync(this PoolObjectStorage pool, CancellationToken cancellationToken)
+    {
+        // The status request may have been authenticated from the local metadata replica, but the counts must be current.
+        ReadConsistency.IsLocal = false;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(RecountTimeout);
+        try
+        {
+            var current = await pool.RefreshStatusAsync(limit.Token).AsTask().WaitAsync(limit.Token);
+            return current.Queued.Blobs <= PoolObjectStorage.MaxRecountedBlobs ? current : current with { Nodes = [] };
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            var status = pool.Status;
+            return status with { Nodes = [], Problems = status.Problems.Add("The state of the object data could not be read from the metadata.") };
+        }
+    }
+
+    /// <summary>Starts or continues moving a node's shards to the other nodes. Returns true once no blob needs the node.</summary>
+    /// <exception cref="ClusterChangeException">The other nodes cannot take the shards.</exception>
+    public static async Task<bool> TryDrainAsync(this PoolObjectStorage pool, string node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await pool.Admin.DrainNodeAsync(node, cancellationToken);
+        }
+        catch (PoolChangeException e)
+        {
+            throw new ClusterChangeException(e.Message, e);
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Cluster.Disks;
+
+/// <summary>Counts the shards that repair writes to this node. Repair verifies a suspect shard before it replaces it, which reveals the reason.</summary>
+internal sealed class RepairCounter
+{
+    // A corrupt shard that is rebuilt on another node is never removed from the set.
+    private const int MaxRemembered = 10_000;
+
+    private readonly ConcurrentDictionary<BlobId, bool> _corrupt = new();
+    private long _added;
+    private long _replaced;
+
+    /// <summary>The number of shards that the node did not have.</summary>
+    public long Added => Interlocked.Read(ref _added);
+
+    /// <summary>The number of shards that replaced corrupt ones.</summary>
+    public long Replaced => Interlocked.Read(ref _replaced);
+
+    public void OnVerified(BlobId shard, ShardState state)
+    {
+        if (state == ShardState.Corrupt)
+        {
+            if (_corrupt.Count >= MaxRemembered)
+            {
+                _corrupt.Clear();
+            }
+
+            _corrupt[shard] = true;
+        }
+    }
+
+    public void OnRepaired(BlobId shard) => Interlocked.Increment(ref _corrupt.TryRemove(shard, out _) ? ref _replaced : ref _added);
+}
