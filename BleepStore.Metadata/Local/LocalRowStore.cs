@@ -11,7 +11,8 @@ namespace BleepStore.Metadata.Local;
 /// </summary>
 internal sealed class LocalRowStore : IRowStore
 {
-    private const string FileName = "metadata.jsonl";
+    public const string FileName = "metadata.jsonl";
+
     private const int RowsPerLine = 1000;
     private const long MinCompactionBytes = 64L << 20;
 

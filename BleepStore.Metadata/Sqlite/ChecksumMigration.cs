@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Files;
+using SQLitePCL;
 
 namespace BleepStore.Metadata.Sqlite;
 
@@ -53,7 +54,7 @@ internal static class ChecksumMigration
     }
 
     /// <summary>Writes a durable copy with checksums. The source may be in use.</summary>
-    public static void Copy(string path, string target)
+    public static void Copy(string path, string target, CancellationToken cancellationToken = default)
     {
         File.Delete(target + "-journal");
 
@@ -61,6 +62,7 @@ internal static class ChecksumMigration
         MetadataFiles.CreatePrivate(target, FileShare.ReadWrite).Dispose();
         using (var database = SqliteDatabase.Open(path, BusyTimeout))
         {
+            using var interrupt = cancellationToken.Register(() => raw.sqlite3_interrupt(database.Handle));
             ChecksumVfs.ReserveTrailers(database);
             database.Prepare("VACUUM INTO ?").Bind(Path.GetFullPath(target)).Run();
         }
@@ -69,6 +71,7 @@ internal static class ChecksumMigration
         var (buffer, number) = (new byte[PagesPerStep * PageChecksum.PageBytes], 0u);
         while (file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false) is > 0 and var length)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             if (number == 0 && !PageChecksum.HasSpaceForTrailers(buffer))
             {
                 throw new IOException("the database has an unsupported page layout");

@@ -39,6 +39,16 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
     }
 
+    /// <summary>Clears the "WAL needed" flag in a complete copy of a database. The copy has the flag if it was made during a checkpoint.</summary>
+    public static void Detach(string copy)
+    {
+        if (IsNeededBy(copy))
+        {
+            using var database = SqliteDatabase.Open(copy, TimeSpan.Zero);
+            database.Execute("UPDATE journal SET is_needed = 0");
+        }
+    }
+
     /// <summary>Throws if the database would open without some of its commits.</summary>
     /// <exception cref="MetadataFormatException">The WAL is missing or corrupt.</exception>
     public static void Verify(string path)

@@ -10,6 +10,7 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
     private string? _mapText;
     private long _readsStarted;
     private long _readApplied;
+    private long _releaseCutoffTicks = DateTimeOffset.MaxValue.UtcTicks;
 
     public IDiskSet DiskSet => disks;
 
@@ -20,6 +21,13 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
     public TimeProvider Time => time;
 
     public ILogger Logger => logger;
+
+    /// <summary>Shards that were released after this time are kept, because the latest metadata snapshot may still refer to them.</summary>
+    public DateTimeOffset ReleaseCutoff
+    {
+        get => new(Volatile.Read(ref _releaseCutoffTicks), TimeSpan.Zero);
+        set => Volatile.Write(ref _releaseCutoffTicks, value.UtcTicks);
+    }
 
     public PoolLayout Layout
     {

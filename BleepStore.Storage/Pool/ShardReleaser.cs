@@ -21,7 +21,8 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
         {
             for (Shard? after = null; await pool.Catalog.ListReleasesAsync(disk.Id, after, PageSize, cancellationToken) is { IsEmpty: false } page; after = page[^1].Shard)
             {
-                var due = page.RemoveAll(release => pool.Options.ReleaseDelay > TimeSpan.Zero && pool.Time.GetUtcNow() - release.Time < pool.Options.ReleaseDelay);
+                var due = page.RemoveAll(release => release.Time > pool.ReleaseCutoff
+                    || (pool.Options.ReleaseDelay > TimeSpan.Zero && pool.Time.GetUtcNow() - release.Time < pool.Options.ReleaseDelay));
                 if (due.IsEmpty || !disk.Status.IsOnline || !await mayDelete(cancellationToken))
                 {
                     continue;

@@ -23,6 +23,15 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
     /// <summary>Prints the warnings in an admin API response.</summary>
     public static Task WriteWarningsAsync(TextWriter errors, string response) => WriteAsync(errors, "warning", ReadMessages(response, "warnings") ?? []);
 
+    /// <summary>Parses the value of <c>--timeout</c>.</summary>
+    public static TimeSpan ParseTimeout(string? value, bool isWaiting) => value switch
+    {
+        null => Timeout.InfiniteTimeSpan,
+        _ when !isWaiting => throw new ConfigurationException("--timeout requires --wait."),
+        var text when Durations.TryParseOrSeconds(text, out var timeout) && timeout > TimeSpan.Zero && timeout <= MaxTimeout => timeout,
+        _ => throw new ConfigurationException("--timeout must be a positive duration of at most 30d, such as 90s or 10m."),
+    };
+
     private static string[]? ReadMessages(string response, string name) => JsonNode.Parse(response)?[name]?.AsArray().Select(message => (string)message!).ToArray();
 
     private static string[] ReadProblems(string response)
@@ -40,7 +49,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var timeout = ReadTimeout(parsed);
+        var timeout = ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
         var response = await (parsed.GetValue(_wait) ? WaitAsync(client, timeout, cancellationToken) : QueryAsync(client, cancellationToken));
         await cli.PrintAsync(response);
         await WriteWarningsAsync(cli.Errors, response);
@@ -48,14 +57,6 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
         await WriteAsync(cli.Errors, "degraded", problems);
         return problems.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;
     }
-
-    private TimeSpan ReadTimeout(ParseResult parsed) => parsed.GetValue(_timeout) switch
-    {
-        null => Timeout.InfiniteTimeSpan,
-        _ when !parsed.GetValue(_wait) => throw new ConfigurationException("--timeout requires --wait."),
-        var text when Durations.TryParseOrSeconds(text, out var timeout) && timeout > TimeSpan.Zero && timeout <= MaxTimeout => timeout,
-        _ => throw new ConfigurationException("--timeout must be a positive duration of at most 30d, such as 90s or 10m."),
-    };
 
     private async Task<string> WaitAsync(AdminClient client, TimeSpan timeout, CancellationToken cancellationToken)
     {

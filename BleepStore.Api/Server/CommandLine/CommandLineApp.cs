@@ -84,6 +84,7 @@ internal static class CommandLineApp
             CreateCheck("scrub", "Read and verify all object data (offline).", checks.ScrubCommandOptions, checks.ReadScrub),
             .. new AdminCommands(cli).All,
             new ClusterCommands(cli).Create(),
+            new DiskCommands(cli).Create(),
             .. new BackupCommands(cli).All,
             .. new StorageCommands(cli).All,
             new BucketCommands(cli).Create(),

@@ -34,6 +34,9 @@ internal sealed record StorageOptions
 
     public PoolOptions Pool { get; init; } = new();
 
+    /// <summary>The pause between metadata snapshots on the disks of a single node. Zero disables them.</summary>
+    public TimeSpan MetadataSnapshotInterval { get; init; }
+
     /// <summary>The maximum size in bytes of a blob stored in a pack (a file that holds many small blobs). Zero disables packs.</summary>
     public required long LocalPackThreshold { get; init; }
 
@@ -99,6 +102,7 @@ internal sealed record StorageOptions
             LocalRoot = folder.ReadObjectsPath(isUsed: backend == StorageBackend.Local),
             Disks = DiskOptions.ReadDisks(settings, backend),
             Pool = DiskOptions.ReadPool(settings, backend),
+            MetadataSnapshotInterval = settings.Read("storage.metadata_snapshot_interval", TimeSpan.FromMinutes(5), SettingTypes.Duration),
             LocalPackThreshold = settings.Read(
                 "storage.local.pack_threshold", PackOptions.DefaultThreshold, SettingTypes.Size(0, PackOptions.MaximumThreshold)),
             SqlitePath = folder.ReadBlobsPath(isUsed: backend == StorageBackend.Sqlite),

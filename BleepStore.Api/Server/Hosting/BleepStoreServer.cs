@@ -13,6 +13,8 @@ using BleepStore.Api.Pipeline.Audit;
 using BleepStore.Api.Server.Accounts;
 using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Disks;
+using BleepStore.Api.Server.Disks.Snapshots;
 using BleepStore.Api.Server.Hosting.Http1;
 using BleepStore.Api.Server.Observability;
 using BleepStore.Api.WebConsole;
@@ -145,6 +147,11 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         // The grace period is over. Wait only for background services to finish their current step.
         using var end = new CancellationTokenSource(drain.InFlight == 0 ? IdleStopTimeout : ForcedStopTimeout, _time);
         await _application.StopAsync(end.Token);
+        if (Services.GetService<MetadataSnapshots>() is { } snapshots)
+        {
+            await snapshots.FinishAsync(abort);
+        }
+
         Log.Stopped(logger);
     }
 
@@ -215,6 +222,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         services.AddHostedService<ScrubSchedule>();
         services.AddSingleton(environment);
         services.AddBackups(store, options, environment);
+        services.AddDiskOperations(store, options);
         if (options.Server.IsReadOnly)
         {
             // Every background service registered so far can change the store, so read-only mode removes them all.
@@ -272,6 +280,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         if (terminal is not null && _options.Logging is { Format: LogFormat.Text, Level: <= LogLevel.Information })
         {
             terminal.WriteLine(StartupBanner.ForTerminal(_options, S3Url, AdminUrl));
+            DiskOperations.AnnounceRedundancy(Services, terminal);
         }
         else
         {
@@ -283,6 +292,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
                 StartupBanner.DescribeDataLocation(_options),
                 _store.Metadata.Engine,
                 _store.Storage.Name);
+            DiskOperations.AnnounceRedundancy(Services, terminal: null);
             if (StartupBanner.HasDefaultKeys(_options))
             {
                 Log.DefaultCredentials(logger, CredentialOptions.DefaultAccessKey, CredentialOptions.DefaultSecretKey);

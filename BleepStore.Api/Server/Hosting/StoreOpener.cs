@@ -10,6 +10,7 @@ using BleepStore.Api.Server.Accounts;
 using BleepStore.Api.Server.Clustering;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Disks.Snapshots;
 using BleepStore.Api.Server.RootKeys;
 using BleepStore.Cluster;
 using BleepStore.Metadata;
@@ -142,6 +143,7 @@ internal static partial class StoreOpener
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RequireRestored(options.Metadata);
+        MetadataRecovery.RequireMetadata(options);
         await using var conversion = options.Cluster is null ? null : await ClusterConversion.BeginAsync(options.Cluster, options.Metadata, options.Storage.IsRemote);
         var cluster = options.Cluster is null ? null : await JoinAsync(options.Cluster, hasExistingStore: conversion is not null, options, environment, cancellationToken);
         IMetadataStore? metadata = null;

@@ -110,6 +110,7 @@ internal static class ObservabilityServiceCollectionExtensions
             _ = provider.GetRequiredService<ProcessInstruments>();
             _ = provider.GetRequiredService<StorageGauges>();
             _ = provider.GetService<ClusterGauges>();
+            _ = provider.GetService<Disks.DiskGauges>();
             _ = provider.GetRequiredService<IntegrityGauges>();
             _ = provider.GetRequiredService<BackupGauges>();
             _ = provider.GetRequiredService<LifecycleGauges>();

@@ -20,6 +20,9 @@ internal static class RootKeyFile
     private const string NextSuffix = ".next";
     private const string PreviousSuffix = ".previous";
 
+    /// <summary>The suffixes of all files that can hold a needed key. A rotation renames the first to the second, so reading them in this order misses no key.</summary>
+    public static string[] Suffixes => [NextSuffix, "", PreviousSuffix];
+
     /// <summary>Returns the key file's path, or null if the key comes from the environment or the store is in memory.</summary>
     public static string? PathOf(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata)
         => !string.IsNullOrEmpty(environment.Variables.GetValueOrDefault(EnvironmentVariable))

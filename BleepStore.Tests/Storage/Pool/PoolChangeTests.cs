@@ -312,6 +312,22 @@ public sealed class PoolChangeTests : PoolTest
         await ShouldBeFullyRedundantAsync("2+2");
     }
 
+    [Fact]
+    public async Task Moved_shards_are_kept_until_a_newer_metadata_snapshot_exists()
+    {
+        await StartAsync("...");
+        await PutAsync("k", Small);
+        AddDisk();
+        Pool.Context.ReleaseCutoff = Clock.GetUtcNow().AddSeconds(-1);
+        await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
+
+        await SettleAsync();
+        Disks[0].Shards.Count.ShouldBe(1);
+        Pool.Context.ReleaseCutoff = Clock.GetUtcNow();
+        await SettleAsync();
+        Disks[0].Shards.ShouldBeEmpty();
+    }
+
     private DiskState StateOf(MemoryDisk disk) => Pool.Status.Disks.Single(report => report.Id == disk.Id).State;
 
     /// <summary>Moves a replica from the first disk to the fourth, with the deletion still queued, and then asks to move it back.</summary>

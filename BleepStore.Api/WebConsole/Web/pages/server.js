@@ -1,5 +1,6 @@
 // The server administration page.
 import { cluster } from '../administration/cluster.js';
+import { disks } from '../administration/disks.js';
 import { events } from '../administration/events.js';
 import { withKey } from '../administration/key.js';
 import { backups, checks, configuration, metrics, state } from '../administration/server.js';
@@ -12,6 +13,7 @@ style('administration/server.css');
 
 const all = {
   '': ['Status', state],
+  disks: ['Disks', disks],
   cluster: ['Cluster', cluster],
   metrics: ['Metrics', metrics],
   checks: ['Checks', checks],

@@ -114,6 +114,40 @@ groups:
           summary: "{{ $labels.instance }} uses more than 80% of its file descriptors."
           description: Raise the open-file limit.
 
+  - name: bleepstore-disks
+    rules:
+      - alert: BleepStoreDiskOffline
+        expr: max by (namespace, job, location) (bleepstore_disk_online{job=~"bleepstore.*"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.location }} of {{ $labels.job }} is offline."
+          description: Run bleepstore disk list. Mount the disk again or replace it.
+
+      - alert: BleepStoreDiskSpaceLow
+        expr: max by (namespace, job, location) (bleepstore_disk_available_bytes{job=~"bleepstore.*"} / bleepstore_disk_capacity_bytes{job=~"bleepstore.*"}) < 0.1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.location }} of {{ $labels.job }} is more than 90% full."
+          description: Add a disk or delete objects.
+
+      - alert: BleepStoreObjectsUnderReplicated
+        expr: max by (namespace, job) (bleepstore_pool_under_replicated_blobs{job=~"bleepstore.*"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Objects of {{ $labels.job }} have reduced redundancy."
+          description: Follow the repair with bleepstore disk list. Do not remove another disk or node.
+
+      - alert: BleepStoreObjectsUnreadable
+        expr: max by (namespace, job) (bleepstore_pool_unreadable_blobs{job=~"bleepstore.*"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Objects of {{ $labels.job }} have too few shards to be read."
+          description: Run bleepstore disk list, and bring the offline disks back.
+
   - name: bleepstore-cluster
     rules:
       - alert: BleepStoreNoQuorum

@@ -1,0 +1,112 @@
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Disks;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.Admin;
+
+/// <summary>Routes under <c>/admin/disks</c> that list and change the disks. The body names the disk, because a name can be a path.</summary>
+internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, DiskReporter reporter) : IAdminRoutes
+{
+    public const string ListPath = "/admin/disks";
+
+    private const int MaxPathLength = 4096;
+
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("GET", ListPath, async (_, token) => AdminResponse.Ok(await reporter.ReadAsync(token))),
+        Change("", AddAsync),
+        Change("/replace", ReplaceAsync),
+        Change("/drain", (request, token) => SetStateAsync(request, store.Pool!.Admin.DrainAsync, token)),
+        Change("/activate", (request, token) => SetStateAsync(request, store.Pool!.Admin.ActivateAsync, token)),
+        Change("/fail", (request, token) => SetStateAsync(request, store.Pool!.Admin.FailAsync, token)),
+    ];
+
+    private string? LocalNode => options.Cluster?.Self.Id;
+
+    /// <summary>Finds a disk by its ID, its path, or its node and path.</summary>
+    /// <exception cref="AdminException">No disk or several disks have this name.</exception>
+    internal static DiskView Resolve(DiskView[] disks, string name)
+    {
+        var trimmed = Path.TrimEndingDirectorySeparator(name);
+        var matches = Array.FindAll(disks, disk => name.Equals(disk.Id, StringComparison.OrdinalIgnoreCase) || trimmed == disk.Path || trimmed == disk.Location);
+
+        // A replaced disk is listed next to its replacement until its shards have been rebuilt.
+        if (matches.DistinctBy(disk => disk.Node, StringComparer.Ordinal).Count() == 1 && Array.FindAll(matches, disk => disk.Online || disk.State is "active" or "failed") is [var current])
+        {
+            return current;
+        }
+
+        return matches is [var only] ? only : throw new AdminException(matches.Length == 0
+            ? AdminResponse.NotFound($"No disk is named {LogText.Escape(name)}. Run 'bleepstore disk list' to see the IDs and paths.")
+            : AdminResponse.Conflict($"{name} matches several disks: {string.Join(", ", matches.Select(disk => $"{disk.Id} ({disk.Location})"))}. Use the ID or node:path."));
+    }
+
+    private AdminRoute Change(string path, AdminHandler handler) => new("POST", ListPath + path, async (request, cancellationToken) =>
+    {
+        try
+        {
+            return store.Pool is not null ? await handler(request, cancellationToken) : AdminResponse.Conflict(
+                $"This store has no disk pool: its object data is in {options.Storage.Location}. " + (options.Storage.Backend == StorageBackend.Local
+                    ? "To use several disks, list that directory and the new ones in storage.disks, and restart the server. See docs/disks.md."
+                    : "Several disks need storage.backend: local. Start a new store with 'bleepstore serve /mnt/d1 /mnt/d2 …' or storage.disks. See docs/disks.md."));
+        }
+        catch (PoolChangeException e)
+        {
+            return AdminResponse.Conflict(e.Message);
+        }
+    });
+
+    private async ValueTask<AdminResponse> AddAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var path = (await request.ReadJsonAsync<AddDiskRequest>(cancellationToken)).Path;
+        if (path.Length > MaxPathLength || path.Any(char.IsControl) || !Path.IsPathFullyQualified(path))
+        {
+            return AdminResponse.BadRequest("path must be the absolute path of an empty directory on this server, such as /mnt/d7.");
+        }
+
+        var added = await store.Disks!.AddAsync(path, cancellationToken);
+        return AdminResponse.Created(await FindAsync(added.Id.ToString(), cancellationToken));
+    }
+
+    private async ValueTask<AdminResponse> ReplaceAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var name = (await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk;
+        var disks = (await reporter.ReadAsync(cancellationToken)).Disks;
+
+        // Nodes often use the same paths, and only this node's disk can be meant.
+        var local = Array.FindAll(disks, disk => disk.Node == LocalNode && disk.Path == Path.TrimEndingDirectorySeparator(name));
+        var old = Resolve(local.Length > 0 ? local : disks, name);
+        if (old.Node != LocalNode)
+        {
+            return AdminResponse.Conflict($"{old.Location} is on another node. Send this request to the admin API of node {old.Node}.");
+        }
+
+        var added = await store.Disks!.ReplaceAsync(old.Path, cancellationToken);
+        return AdminResponse.Ok(await FindAsync(added.Id.ToString(), cancellationToken));
+    }
+
+    private async ValueTask<AdminResponse> SetStateAsync(AdminRequest request, Func<DiskId, CancellationToken, ValueTask> change, CancellationToken cancellationToken)
+    {
+        var disk = await FindAsync((await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk, cancellationToken);
+        if (!DiskId.TryParse(disk.Id, out var id))
+        {
+            return AdminResponse.Conflict($"{disk.Location} is not a disk of the pool: {disk.Problem}");
+        }
+
+        await change(id, cancellationToken);
+
+        // An offline disk is no longer listed once it is drained.
+        var changed = Array.Find((await reporter.ReadAsync(cancellationToken)).Disks, other => other.Id == disk.Id);
+        return AdminResponse.Ok(changed ?? disk with { State = DiskReporter.NameOf(DiskState.Drained), SafeToRemove = true });
+    }
+
+    private async ValueTask<DiskView> FindAsync(string name, CancellationToken cancellationToken) => Resolve((await reporter.ReadAsync(cancellationToken)).Disks, name);
+
+    /// <summary>A request to add a directory of this node as a disk.</summary>
+    internal sealed record AddDiskRequest(string Path);
+
+    /// <summary>A request that names a disk by ID, path or <c>node:path</c>.</summary>
+    internal sealed record DiskRequest(string Disk);
+}

@@ -1,0 +1,172 @@
+using System.CommandLine;
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using BleepStore.Api.Server.Admin;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Disks;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>The <c>disk</c> commands. Results go to standard output, and progress goes to standard error.</summary>
+internal sealed class DiskCommands(CommandBuilder cli)
+{
+    // The state of a disk follows the repair queue with a short delay.
+    private const int MaxStuckPolls = 10;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Argument<string> _disk = new("DISK") { Description = "Disk ID, path or node:path" };
+    private readonly Argument<string> _path = new("PATH") { Description = "An empty directory on the server, usually a mount point" };
+    private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
+    private readonly Option<bool> _check = new("--check") { Description = "Exit with code 1 if there is a problem" };
+    private readonly Option<bool> _cancel = new("--cancel") { Description = "Stop the drain and use the disk again" };
+    private readonly Option<bool> _wait = new("--wait") { Description = "Show progress until the data has been moved or rebuilt" };
+    private readonly Option<string?> _timeout = new("--timeout") { Description = "With --wait, exit with code 1 after this time, such as 10m (default: no limit)", HelpName = "DURATION" };
+
+    public Command Create() => new("disk", "Manage the disks that store object data.")
+    {
+        cli.CreateAdmin("list", "Show the disks, the repair queue and the failures that the store survives.", [_json, _check], ListAsync),
+        cli.CreateAdmin("add", "Add a disk to the server that is called.", [_path, _json], AddAsync),
+        cli.CreateAdmin("drain", "Move all data off a disk, so that it can be removed.", [_disk, _cancel, _wait, _timeout, _json], DrainAsync),
+        cli.CreateAdmin("replace", "Use the new, empty drive at the path of an offline disk of the server that is called.", [_disk, _wait, _timeout, _json], (parsed, client, token)
+            => RebuildAsync("replace", disk => $"Disk {disk.Id} is now in use at {disk.Location}.", parsed, client, token)),
+        cli.CreateAdmin("fail", "Rebuild the data of an offline disk on other disks now, without waiting for storage.disk_timeout.", [_disk, _wait, _timeout, _json], (parsed, client, token)
+            => RebuildAsync("fail", disk => $"Disk {disk.Id} ({disk.Location}) is {disk.State}.", parsed, client, token)),
+        new RestoreMetadataCommand(cli).Create(),
+    };
+
+    // A relative path has a meaning only if the server runs on this machine.
+    private static string ToServerPath(AdminClient client, string name) => client.Server.IsLoopback && Directory.Exists(name) ? Path.GetFullPath(name) : name;
+
+    private static async Task<(DisksView View, string Json)> QueryAsync(AdminClient client, CancellationToken cancellationToken)
+    {
+        var response = await client.SendAsync("GET", DiskRoutes.ListPath, body: null, cancellationToken);
+        return (JsonSerializer.Deserialize(response, DiskClientJson.Default.DisksView)!, response);
+    }
+
+    private static async Task<DiskView> SendAsync(AdminClient client, string path, string body, CancellationToken cancellationToken)
+    {
+        // Before a drain starts, the server may have to list the shards on the disk.
+        client.DisableTimeout();
+        return JsonSerializer.Deserialize(await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), DiskClientJson.Default.DiskView)!;
+    }
+
+    private async Task<int> ListAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    {
+        var (view, json) = await QueryAsync(client, cancellationToken);
+        await cli.PrintAsync(parsed.GetValue(_json) ? json : DiskTable.Format(view));
+        return parsed.GetValue(_check) && view.Problems.Length > 0 ? ExitCodes.Failure : ExitCodes.Success;
+    }
+
+    private async Task<int> AddAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    {
+        var request = new DiskRoutes.AddDiskRequest(ToServerPath(client, parsed.GetValue(_path)!));
+        var disk = await SendAsync(client, "", JsonSerializer.Serialize(request, AdminJson.Default.AddDiskRequest), cancellationToken);
+        return await PrintAsync(parsed, disk, $"Added disk {disk.Id} ({disk.Location}).");
+    }
+
+    private async Task<int> DrainAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    {
+        var timeout = ReadTimeout(parsed);
+        if (parsed.GetValue(_cancel) && parsed.GetValue(_wait))
+        {
+            throw new ConfigurationException("--cancel cannot be combined with --wait.");
+        }
+
+        var disk = await ChangeAsync(parsed.GetValue(_cancel) ? "activate" : "drain", parsed, client, cancellationToken);
+        if (parsed.GetValue(_wait))
+        {
+            await WaitAsync(client, timeout, IsDrained, cancellationToken);
+        }
+
+        return await PrintAsync(parsed, disk, $"Disk {disk.Id} ({disk.Location}) " + (
+            disk.SafeToRemove ? "is drained and safe to remove."
+            : parsed.GetValue(_cancel) ? $"is {disk.State}."
+            : "is draining. Keep it attached until 'bleepstore disk list' shows that it is safe to remove."));
+
+        bool IsDrained(DisksView view)
+        {
+            // An offline disk is no longer listed once it is drained.
+            disk = Array.Find(view.Disks, other => other.Id == disk.Id) ?? disk with { State = DiskReporter.NameOf(DiskState.Drained), SafeToRemove = true };
+            return disk.State is "draining" or "drained" ? disk.SafeToRemove : throw new StartException(ExitCodes.Failure, $"The drain of disk {disk.Id} was canceled.");
+        }
+    }
+
+    private async Task<int> RebuildAsync(string action, Func<DiskView, string> describe, ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    {
+        var timeout = ReadTimeout(parsed);
+        var disk = await ChangeAsync(action, parsed, client, cancellationToken);
+        if (!parsed.GetValue(_wait))
+        {
+            return await PrintAsync(parsed, disk, $"{describe(disk)} Follow the repair with 'bleepstore disk list'.");
+        }
+
+        await WaitAsync(client, timeout, view => view.Repair is { IsCounting: false, Queued.Blobs: 0 }, cancellationToken);
+        return await PrintAsync(parsed, disk, $"{describe(disk)} The repair is complete.");
+    }
+
+    private Task<DiskView> ChangeAsync(string action, ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    {
+        var name = parsed.GetValue(_disk)!;
+        var request = new DiskRoutes.DiskRequest(DiskId.TryParse(name, out _) ? name : ToServerPath(client, name));
+        return SendAsync(client, $"/{action}", JsonSerializer.Serialize(request, AdminJson.Default.DiskRequest), cancellationToken);
+    }
+
+    private Task<int> PrintAsync(ParseResult parsed, DiskView disk, string text)
+        => cli.PrintAsync(parsed.GetValue(_json) ? JsonSerializer.Serialize(disk, AdminResponse.Json.GetTypeInfo(typeof(DiskView))) : DiskTable.Escape(text));
+
+    private TimeSpan ReadTimeout(ParseResult parsed) => ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
+
+    /// <summary>Polls until <paramref name="isDone"/> returns true. The server may restart in the meantime.</summary>
+    private async Task WaitAsync(AdminClient client, TimeSpan timeout, Func<DisksView, bool> isDone, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout);
+        var (reported, stuckPolls) = (Array.Empty<string>(), 0);
+        try
+        {
+            for (; stuckPolls < MaxStuckPolls; await Task.Delay(PollInterval, limit.Token))
+            {
+                string[] lines;
+                try
+                {
+                    var (view, _) = await QueryAsync(client, limit.Token);
+                    if (isDone(view))
+                    {
+                        return;
+                    }
+
+                    stuckPolls = view.Repair is { IsCounting: false, Lost.Blobs: > 0 } repair && repair.Queued.Blobs <= repair.Lost.Blobs ? stuckPolls + 1 : 0;
+                    lines = [.. view.Problems, DiskTable.Describe(view.Repair!)];
+                }
+                catch (Exception e) when (e is HttpRequestException or StartException { InnerException: HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError } })
+                {
+                    lines = [e.Message];
+                }
+
+                foreach (var line in lines.Except(reported, StringComparer.Ordinal))
+                {
+                    await cli.Errors.WriteLineAsync($"bleepstore: waiting: {DiskTable.Escape(line)}");
+                }
+
+                reported = lines;
+            }
+        }
+        catch (OperationCanceledException e)
+        {
+            throw cancellationToken.IsCancellationRequested
+                ? new StartException(ExitCodes.Interrupted, "The wait was interrupted. The server continues in the background.", e)
+                : new StartException(ExitCodes.Failure, $"The work did not finish within {Durations.Format(timeout)}. The server continues in the background.", e);
+        }
+
+        throw new StartException(ExitCodes.DamageFound, "The remaining blobs have too few intact shards to be rebuilt. Delete or upload the affected objects again.");
+    }
+}
+
+/// <summary>Reads the responses of <c>/admin/disks</c>. It ignores unknown fields, which a newer server may send.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(DisksView))]
+internal sealed partial class DiskClientJson : JsonSerializerContext;

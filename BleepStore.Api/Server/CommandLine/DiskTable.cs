@@ -1,0 +1,62 @@
+using System.Globalization;
+using BleepStore.Api.Server.Disks;
+using BleepStore.Api.Wire.Protocol;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>Formats the output of <c>disk list</c>.</summary>
+internal static class DiskTable
+{
+    private const int MaxLineLength = 8192;
+
+    public static string Format(DisksView view)
+    {
+        var hasZones = Array.Exists(view.Disks, disk => disk.Zone is not null);
+        string[][] rows =
+        [
+            ["ID", "STATE", "SIZE", "AVAILABLE", .. hasZones ? ["ZONE"] : Array.Empty<string>(), "PATH"],
+            .. view.Disks.Select(string[] (disk)
+                => [disk.Id ?? "-", StateOf(disk), Size(disk.CapacityBytes), Size(disk.AvailableBytes), .. hasZones ? [disk.Zone ?? "-"] : Array.Empty<string>(), disk.Location]),
+        ];
+        List<string> lines =
+        [
+            .. rows.Select(row => string.Join("  ", row.Select((cell, column) => cell.PadRight(rows.Max(other => other[column].Length)))).TrimEnd()),
+            "",
+            $"Object data: {view.Redundancy.ObjectData}",
+            $"Metadata:    {view.Redundancy.Metadata}",
+        ];
+        if (view.MetadataSnapshot is { } snapshot)
+        {
+            lines.Add($"Snapshot:    {Time(snapshot.Time)}, {Size(snapshot.Bytes)}, on {string.Join(", ", snapshot.Disks)}");
+        }
+
+        if (view.Repair is { } repair)
+        {
+            lines.Add($"Repair:      {Describe(repair)}");
+        }
+
+        return string.Join(Environment.NewLine, lines.Concat(view.Problems.Select(problem => $"Problem:     {problem}")).Select(Escape));
+    }
+
+    public static string Describe(RepairView repair)
+        => $"{Tally(repair.Queued)} queued, {Tally(repair.UnderReplicated)} under-replicated, {Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}";
+
+    public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
+
+    /// <summary>Keeps the control characters in a path or message from reaching the terminal.</summary>
+    public static string Escape(string line) => line.Any(char.IsControl) ? LogText.Escape(line, MaxLineLength) : line;
+
+    private static string StateOf(DiskView disk) => disk switch
+    {
+        { SafeToRemove: true } => "drained, safe to remove",
+        { State: "active", Online: false } => "offline",
+        { State: "draining", Online: false } => "draining, offline",
+        { State: "active", AvailableBytes: 0 } => "full",
+        _ => disk.State,
+    };
+
+    private static string Size(long? bytes) => bytes is { } known ? CheckReport.FormatSize(known) : "-";
+
+    private static string Tally(BlobTally tally) => RedundancyText.Count(tally.Blobs, "blob") + (tally.Blobs > 0 ? $" ({Size(tally.Bytes)})" : "");
+}

@@ -1,0 +1,63 @@
+using System.CommandLine;
+using System.Text.Json;
+using BleepStore.Api.Server.Admin;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Disks.Snapshots;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Server.RootKeys;
+
+namespace BleepStore.Api.Server.CommandLine;
+
+/// <summary>The <c>disk restore-metadata</c> command.</summary>
+internal sealed class RestoreMetadataCommand(CommandBuilder cli)
+{
+    private readonly CommonOptions _common = new();
+    private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
+
+    public Command Create()
+    {
+        var command = cli.Create("restore-metadata", "Restore lost metadata and the root key from the newest snapshot on the disks (offline).", [_json, .. _common.All], RunAsync);
+        _common.AddDirectoryArgument(command);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var options = CommonOptions.Load(_common.GetConfigFile(parsed), cli.Environment, _common.GetOverrides(parsed), cli.Errors);
+        if (options is not { Cluster: null, Metadata.IsOnDisk: true })
+        {
+            throw new ConfigurationException("Only a single node with the sqlite or local metadata engine keeps metadata snapshots on its disks. See docs/disaster-recovery.md.");
+        }
+
+        var environment = new HostEnvironmentValues { Variables = cli.Environment };
+        var (info, directory) = await new MetadataRecovery(options, environment, Warn).RunAsync(cancellationToken);
+        try
+        {
+            await StoreOpener.ClaimAsync(options, acceptEmptyStorage: false, environment, cancellationToken);
+        }
+        catch (StartException e)
+        {
+            throw new StartException(
+                e.ExitCode, $"The metadata of {DiskTable.Time(info.Time)} was restored. {e.Message} Fix the cause, and run 'bleepstore storage claim --offline'.", e);
+        }
+
+        if (!info.Files.ContainsKey(StagedSnapshot.KeyFile))
+        {
+            Warn($"The snapshot has no root key file. Set {RootKeyFile.EnvironmentVariable} to the key with the ID {info.RootKeyId}, as before.");
+        }
+
+        var result = new RestoredMetadata(options.Metadata.Location, directory, info.Time, info.RootKeyId);
+        return await cli.PrintAsync(parsed.GetValue(_json)
+            ? JsonSerializer.Serialize(result, AdminResponse.Json.GetTypeInfo(typeof(RestoredMetadata)))
+            : $"""
+                Restored the metadata as of {DiskTable.Time(info.Time)} from {DiskTable.Escape(directory)}.
+                Later changes are lost, including uploads, deletions, and changes to users and access keys.
+                The data of later uploads is kept. To see it, start the server, replace any failed disks, and run 'bleepstore orphans list'.
+                """);
+    }
+
+    private void Warn(string message) => cli.Errors.WriteLine($"bleepstore: warning: {DiskTable.Escape(message)}");
+
+    /// <summary>The JSON output of the command.</summary>
+    internal sealed record RestoredMetadata(string Metadata, string Snapshot, DateTimeOffset SnapshotTime, string RootKeyId);
+}

@@ -1,0 +1,53 @@
+using BleepStore.Api.Maintenance;
+using BleepStore.Api.Server.Admin;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Disks.Snapshots;
+using BleepStore.Api.Server.Hosting;
+
+namespace BleepStore.Api.Server.Disks;
+
+/// <summary>Registers the services that let operators see and manage the disks.</summary>
+internal static partial class DiskOperations
+{
+    public static void AddDiskOperations(this IServiceCollection services, OpenedStore store, BleepStoreOptions options)
+    {
+        services.AddSingleton<DiskReporter>();
+        services.AddSingleton<IAdminRoutes, DiskRoutes>();
+        if (store.Pool is not { } pool)
+        {
+            return;
+        }
+
+        services.AddSingleton<DiskGauges>();
+        services.AddSingleton<IHealthCondition>(new DisksCondition(pool, store.Disks));
+        if (MetadataSnapshots.IsEnabled(options))
+        {
+            services.AddSingleton<MetadataSnapshots>();
+            services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<MetadataSnapshots>());
+            services.AddHostedService(provider => provider.GetRequiredService<MetadataSnapshots>());
+        }
+    }
+
+    /// <summary>States at startup which failures a store with a pool survives.</summary>
+    /// <param name="terminal">The terminal that shows the startup banner, or null to use the log.</param>
+    public static void AnnounceRedundancy(IServiceProvider services, TextWriter? terminal)
+    {
+        if (services.GetRequiredService<OpenedStore>().Pool is not { } pool)
+        {
+            return;
+        }
+
+        var redundancy = services.GetRequiredService<DiskReporter>().DescribeRedundancy(pool.Status);
+        if (terminal is null)
+        {
+            LogRedundancy(services.GetRequiredService<ILogger<DiskReporter>>(), redundancy.ObjectData, redundancy.Metadata);
+        }
+        else
+        {
+            terminal.WriteLine($"  Objects  {redundancy.ObjectData}{Environment.NewLine}  Metadata {redundancy.Metadata}");
+        }
+    }
+
+    [LoggerMessage(4954, LogLevel.Information, "Object data: {ObjectData} Metadata: {Metadata}")]
+    private static partial void LogRedundancy(ILogger logger, string objectData, string metadata);
+}

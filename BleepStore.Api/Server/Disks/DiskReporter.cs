@@ -1,0 +1,119 @@
+using BleepStore.Api.Rules.Content;
+using BleepStore.Api.Server.Clustering;
+using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Server.Disks.Snapshots;
+using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Server.Observability.Metrics;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.Disks;
+
+/// <summary>Describes the disks and the redundancy of any kind of store for operators.</summary>
+internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options, MetadataSnapshots? snapshots = null, ClusterMonitor? cluster = null)
+{
+    public static string NameOf(DiskState state) => state.ToString().ToLowerInvariant();
+
+    public async ValueTask<DisksView> ReadAsync(CancellationToken cancellationToken)
+    {
+        if (store.Pool is not { } pool)
+        {
+            var only = await DescribeStorageAsync(cancellationToken);
+            return new DisksView(Code: null, [only], DescribeRedundancy(status: null), Repair: null, MetadataSnapshot: null, only.Problem is null ? [] : [only.Problem]);
+        }
+
+        PoolStatus status;
+        string[] problems = [];
+        try
+        {
+            status = await pool.RefreshStatusAsync(cancellationToken);
+        }
+        catch (IOException e)
+        {
+            // Operators need the state of the disks most when something else is broken too.
+            (status, problems) = (pool.Status, [$"The counts may be outdated, because the metadata is unavailable: {e.Message}"]);
+        }
+
+        // A directory that is listed as an offline disk needs no second entry.
+        var unusable = (store.Disks?.Unusable ?? []).Where(directory => !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path))).ToList();
+        DiskView[] disks = [.. status.Disks.Select(Describe), .. unusable.Select(directory => Describe(id: null, "unusable", directory, isSafeToRemove: false))];
+        return new DisksView(
+            status.Code.ToString(),
+            [.. disks.OrderBy(disk => disk.Node, StringComparer.Ordinal).ThenBy(disk => disk.Path, StringComparer.Ordinal)],
+            DescribeRedundancy(status),
+            new RepairView(status.UnderReplicated, status.Unreadable, status.Lost, status.Queued, status.IsSurveying, status.RepairedShards),
+            snapshots?.Latest is { } latest ? new(latest.Info.Time, latest.Bytes, [.. latest.Disks.Select(id => id.ToString())], (long)snapshots.Interval.TotalSeconds) : null,
+            [.. problems, .. status.Problems, .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}"), .. FindSnapshotProblems(status)]);
+    }
+
+    public RedundancyView DescribeRedundancy(PoolStatus? status)
+    {
+        var inline = Math.Min(options.Storage.EffectiveInlineThreshold, store.Metadata.MaxInlineBytes);
+        var metadata = options switch
+        {
+            { Cluster.Etcd: not null } => "The external etcd stores it, and survives the loss of a minority of its members. Every node has a replica.",
+            { Cluster: not null } => RedundancyText.OfQuorum(ListVoterZones()),
+            { Metadata.Engine: MetadataEngine.Memory } => "It is kept in memory and is lost when the server stops.",
+            { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, and survives only the failures that this database survives.",
+            _ when snapshots is null => $"It has one copy, {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",
+            _ when snapshots.Error is not null => $"It has one current copy, {options.Metadata.Location}. Snapshots are failing, so the loss of that disk loses all changes since the last one.",
+            _ => RedundancyText.OfSnapshots(options.Metadata.Location, snapshots.Interval + snapshots.Duration, snapshots.ListDevices(status!), snapshots.MetadataDevice),
+        };
+        return new RedundancyView(
+            status is not null ? RedundancyText.OfPool(status, isCluster: options.Cluster is not null)
+                : options.Storage.IsRemote ? $"It is stored in {options.Storage.Location}, and survives only the failures that this provider survives."
+                : options.Storage.Backend == StorageBackend.Memory ? "It is kept in memory and is lost when the server stops."
+                : $"It has one copy, in {options.Storage.Location}, and does not survive the loss of that disk without a backup.",
+            inline > 0 ? $"{metadata} Objects of up to {CommandLine.CheckReport.FormatSize(inline)} are stored in the metadata." : metadata,
+            status?.Tolerance);
+    }
+
+    private static DiskView Describe(string? id, string state, DiskStatus status, bool isSafeToRemove) => new(
+        id,
+        status.Node.Length == 0 ? null : status.Node,
+        status.Zone,
+        status.Path,
+        status.Device.Length == 0 ? null : status.Device,
+        state,
+        status.IsOnline,
+        status.Problem,
+        status.IsOnline ? status.TotalBytes : null,
+        status.IsOnline ? Math.Max(0, status.AvailableBytes) : null,
+        isSafeToRemove);
+
+    private DiskView Describe(DiskReport disk) => Describe(
+        disk.Id.ToString(), NameOf(disk.State), disk.Status, disk.State == DiskState.Drained && (snapshots is null || snapshots.Latest?.Drained.Contains(disk.Id) == true));
+
+    private string?[] ListVoterZones()
+        => cluster?.Latest is { } status ? [.. status.Nodes.Where(node => node.State != "learner").Select(node => node.Zone)]
+            : store.Pool is { } pool ? [.. pool.Context.DiskSet.Nodes.Select(node => pool.Status.Disks.FirstOrDefault(disk => disk.Status.Node == node)?.Status.Zone)]
+            : [.. options.Cluster!.All.Select(peer => peer.Zone)];
+
+    private IEnumerable<string> FindSnapshotProblems(PoolStatus status)
+    {
+        if (snapshots?.Error is { } error)
+        {
+            yield return $"The last metadata snapshot failed: {error}";
+        }
+        else if (snapshots?.Latest?.Disks.Length is { } copies && SnapshotDistributor.CountWanted(status) is var wanted && copies < wanted)
+        {
+            yield return $"The metadata snapshot is on {copies} of {wanted} disks. Check the free space and the server log.";
+        }
+    }
+
+    private async ValueTask<DiskView> DescribeStorageAsync(CancellationToken cancellationToken)
+    {
+        string? problem = null;
+        try
+        {
+            await store.Storage.CheckHealthAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            problem = e.Message;
+        }
+
+        var free = problem is null ? StorageGauges.FindFreeBytes(store.Storage) : null;
+        var total = problem is null && options.Storage.Directory is { } directory ? DiskSpace.Measure(directory, free).Total : null;
+        return new DiskView(Id: null, Node: null, Zone: null, options.Storage.Location, Device: null, NameOf(DiskState.Active), problem is null, problem, total, free, SafeToRemove: false);
+    }
+}

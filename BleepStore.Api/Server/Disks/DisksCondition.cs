@@ -1,0 +1,27 @@
+using BleepStore.Api.Maintenance;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.Disks;
+
+/// <summary>Degrades the server while the pool has a problem. It reports only counts, because the problems name paths and the health report is public.</summary>
+internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local) : IHealthCondition
+{
+    public string Name => "disks";
+
+    public string? FindProblem()
+    {
+        var status = pool.Status;
+        var members = status.Disks.Where(disk => disk.State is DiskState.Active or DiskState.Failed).ToList();
+        var unusable = local?.Unusable.Count(directory => !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path))) ?? 0;
+        (long Count, string Noun)[] counts =
+        [
+            (members.Count(disk => !disk.Status.IsOnline), "offline disk"),
+            (members.Count(disk => disk.Status is { IsOnline: true, AvailableBytes: <= 0 }), "full disk"),
+            (unusable, "unusable disk"),
+            (status.UnderReplicated.Blobs, "under-replicated blob"),
+            (status.Unreadable.Blobs, "unreadable blob"),
+        ];
+        var found = string.Join(", ", counts.Where(entry => entry.Count > 0).Select(entry => RedundancyText.Count(entry.Count, entry.Noun)));
+        return status.Problems.IsEmpty && unusable == 0 ? null : $"The disk pool is degraded{(found.Length > 0 ? $": {found}" : "")}. Run 'bleepstore disk list' for details.";
+    }
+}

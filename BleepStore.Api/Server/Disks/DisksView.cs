@@ -1,0 +1,36 @@
+using System.Text.Json.Serialization;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.Disks;
+
+/// <summary>The response of <c>/admin/disks</c>.</summary>
+/// <param name="Code">The erasure code for new objects, or null if the store has no pool.</param>
+/// <param name="Repair">Null if the store has no pool.</param>
+/// <param name="MetadataSnapshot">Null if this server takes no snapshots or has not finished one yet.</param>
+internal sealed record DisksView(string? Code, DiskView[] Disks, RedundancyView Redundancy, RepairView? Repair, MetadataSnapshotView? MetadataSnapshot, string[] Problems);
+
+/// <summary>A disk of the pool, a configured directory that is not usable, or the only storage of a store without a pool.</summary>
+/// <param name="Id">Null if the directory is not a disk of a pool.</param>
+/// <param name="Node">Null outside a cluster.</param>
+/// <param name="State"><c>active</c>, <c>draining</c>, <c>drained</c>, <c>failed</c> or <c>unusable</c>.</param>
+/// <param name="Problem">The reason why the disk is offline, or null.</param>
+/// <param name="AvailableBytes">The free space. In a pool, it excludes <c>storage.min_free</c>.</param>
+/// <param name="SafeToRemove">True if neither an object nor the metadata snapshot needs the disk.</param>
+internal sealed record DiskView(
+    string? Id, string? Node, string? Zone, string Path, string? Device, string State, bool Online, string? Problem, long? CapacityBytes, long? AvailableBytes, bool SafeToRemove)
+{
+    [JsonIgnore]
+    public string Location => Node is null ? Path : $"{Node}:{Path}";
+}
+
+/// <summary>The failures that the store survives.</summary>
+/// <param name="Survives">The failures that object data in a pool survives, or null if the store has no pool.</param>
+internal sealed record RedundancyView(string ObjectData, string Metadata, FailureTolerance? Survives);
+
+/// <summary>The blobs that lack shards or wait to be moved.</summary>
+/// <param name="IsCounting">True while the counts may be too low.</param>
+internal sealed record RepairView(BlobTally UnderReplicated, BlobTally Unreadable, BlobTally Lost, BlobTally Queued, bool IsCounting, long RepairedShards);
+
+/// <summary>The latest metadata snapshot.</summary>
+/// <param name="Disks">The IDs of the disks that hold a copy.</param>
+internal sealed record MetadataSnapshotView(DateTimeOffset Time, long Bytes, string[] Disks, long IntervalSeconds);

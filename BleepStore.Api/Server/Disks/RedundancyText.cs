@@ -1,0 +1,74 @@
+using System.Globalization;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.Disks;
+
+/// <summary>States in sentences which failures object data and metadata survive.</summary>
+internal static class RedundancyText
+{
+    public static string Count(long count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
+
+    public static string OfPool(PoolStatus status, bool isCluster)
+    {
+        var (code, survives) = (status.Code, status.Tolerance);
+        var members = status.Disks.Where(disk => disk.State is DiskState.Active or DiskState.Failed).ToList();
+        var name = code.Data > 1 ? $"Erasure code {code}" : $"Code {code} ({Count(code.Width, "replica")})";
+        List<string> sentences = [$"{name} on {Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}."];
+        if (survives.Devices < survives.Disks)
+        {
+            sentences.Add($"Some disks share a device, so it {Survives(survives.Devices, "device")}.");
+        }
+
+        if (isCluster)
+        {
+            sentences.Add($"It {Survives(survives.Nodes, "node")}.");
+        }
+
+        if (members.Exists(disk => disk.Status.Zone is not null))
+        {
+            sentences.Add($"It {Survives(survives.Zones, "zone")}.");
+        }
+
+        if (members.Count(disk => disk is { State: DiskState.Active, Status.IsOnline: false }) is > 0 and var offline)
+        {
+            sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline and must be counted as lost.");
+        }
+
+        if (status.UnderReplicated.Blobs > 0)
+        {
+            sentences.Add("Under-replicated objects survive fewer failures until they are repaired.");
+        }
+
+        return string.Join(' ', sentences);
+    }
+
+    /// <param name="window">The age that the latest snapshot can reach while the metadata changes.</param>
+    /// <param name="devices">The device of each copy.</param>
+    public static string OfSnapshots(string location, TimeSpan window, string[] devices, string metadataDevice)
+    {
+        if (devices.Length == 0)
+        {
+            return $"It has one copy, {location}. No disk with a snapshot is online, so it does not survive the loss of that disk.";
+        }
+
+        var (others, seconds) = (devices.Except([metadataDevice], StringComparer.Ordinal).Count(), (long)window.TotalSeconds + 1);
+        var age = seconds < 120 ? Count(seconds, "second") : Count((long)Math.Round(window.TotalMinutes), "minute");
+        var text = $"It is stored in {location}, with snapshots on {Count(devices.Length, "disk")}. "
+            + $"If it is lost{(devices.Length > 1 ? $", even with any {Count(devices.Length - 1, "disk")}" : "")}, 'bleepstore disk restore-metadata' recovers all but about the last {age} of changes.";
+        return others == devices.Length ? text
+            : others == 0 ? $"{text} All snapshots are on the same device as the metadata, so it does not survive the loss of that device."
+            : $"{text} Some copies share a device, so it {Survives(others, "device")}.";
+    }
+
+    /// <param name="zones">The zone of each voting member, or null for a member without a zone.</param>
+    public static string OfQuorum(string?[] zones)
+    {
+        var quorum = (zones.Length / 2) + 1;
+        var (spare, lost) = (zones.Length - quorum, 0);
+        var text = $"It is replicated on {Count(zones.Length, "node")} and needs a quorum of {quorum}, so it {Survives(spare, "node")}.";
+        var sizes = zones.Select((zone, index) => zone ?? $" {index}").CountBy(zone => zone, StringComparer.Ordinal).Select(zone => zone.Value).OrderDescending();
+        return Array.TrueForAll(zones, zone => zone is null) ? text : $"{text} It {Survives(sizes.TakeWhile(size => (lost += size) <= spare).Count(), "zone")}.";
+    }
+
+    private static string Survives(int count, string noun) => count <= 0 ? $"does not survive the loss of a {noun}" : $"survives the loss of any {Count(count, noun)}";
+}

@@ -1,0 +1,124 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using BleepStore.Metadata.Files;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.Disks.Snapshots;
+
+/// <summary>Writes a snapshot to several disks. Each disk gets its own thread, and is given up if it stops making progress.</summary>
+/// <param name="metadataDevice">The device that holds the metadata. Its disks are used last.</param>
+internal sealed partial class SnapshotDistributor(string metadataDevice, TimeProvider time, ILogger logger)
+{
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(15);
+
+    // A call that was given up may still be running. Its disk is skipped until it returns.
+    private readonly ConcurrentDictionary<string, Task> _calls = new(StringComparer.Ordinal);
+
+    /// <summary>Returns the disks that can receive a snapshot.</summary>
+    public static List<DiskReport> FindUsable(PoolStatus status) => [.. status.Disks.Where(disk => disk is { State: DiskState.Active, Status.IsOnline: true })];
+
+    /// <summary>Returns the number of copies that survives the loss of as many disks as object data does, or as many copies as there are usable disks.</summary>
+    public static int CountWanted(PoolStatus status) => Math.Clamp(FindUsable(status).Count, 1, status.Code.Parity + 1);
+
+    /// <summary>Returns the disks that hold the new snapshot. Older snapshots are deleted only after it is durable.</summary>
+    /// <param name="previous">The disks that hold the previous snapshot.</param>
+    /// <exception cref="StorageFullException">No disk has enough free space.</exception>
+    /// <exception cref="IOException">No copy could be written.</exception>
+    public async Task<ImmutableArray<DiskId>> WriteAsync(StagedSnapshot snapshot, PoolStatus status, ImmutableArray<DiskId> previous, CancellationToken cancellationToken)
+    {
+        var (candidates, wanted, written, errors) = (FindUsable(status), CountWanted(status), new List<DiskReport>(), new List<Exception>());
+        while (written.Count < wanted && candidates.Count > 0)
+        {
+            var targets = Choose(candidates, written, wanted - written.Count, previous);
+            var results = await Task.WhenAll(targets.Select(disk => TryRunAsync(disk, onProgress => Write(snapshot, disk, onProgress), cancellationToken)));
+            written.AddRange(targets.Where((_, index) => results[index] is null));
+            errors.AddRange(results.OfType<Exception>());
+            candidates.RemoveAll(targets.Contains);
+        }
+
+        if (written.Count == 0)
+        {
+            throw errors.Find(error => error is StorageFullException) ?? new IOException(errors.FirstOrDefault()?.Message ?? "No disk is online.");
+        }
+
+        // If copies are missing, the older snapshots on other disks are better than none.
+        var outdated = written.Count > status.Code.Parity ? status.Disks.Where(disk => disk.Status.IsOnline) : written;
+        await Task.WhenAll(outdated.Select(disk => TryRunAsync(disk, onProgress => new SnapshotFolder(disk.Status.Path).KeepOnly(snapshot.Info, onProgress), cancellationToken)));
+        return [.. written.Select(disk => disk.Id)];
+    }
+
+    /// <summary>Prefers devices that hold neither the metadata nor another copy, and then the disks that already use space for a snapshot.</summary>
+    public List<DiskReport> Choose(List<DiskReport> candidates, List<DiskReport> written, int count, ImmutableArray<DiskId> previous)
+    {
+        var chosen = new List<DiskReport>();
+        while (chosen.Count < Math.Min(count, candidates.Count))
+        {
+            chosen.Add(candidates.Except(chosen).MinBy(disk => (
+                written.Concat(chosen).Count(other => other.Status.Device == disk.Status.Device) + (disk.Status.Device == metadataDevice ? 1 : 0),
+                !previous.Contains(disk.Id),
+                -disk.Status.AvailableBytes))!);
+        }
+
+        return chosen;
+    }
+
+    /// <summary>Runs blocking calls to a disk. Returns the error, or null on success.</summary>
+    /// <param name="work">Calls its argument after each step. That call throws once the work has been given up.</param>
+    public async Task<Exception?> TryRunAsync(DiskReport disk, Action<Action> work, CancellationToken cancellationToken)
+    {
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var (steps, token) = (0L, abandoned.Token);
+        try
+        {
+            if (_calls.GetValueOrDefault(disk.Status.Path) is { IsCompleted: false })
+            {
+                throw new IOException("An earlier write has not returned.");
+            }
+
+            var call = _calls[disk.Status.Path] = Task.Factory.StartNew(() => work(OnProgress), token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            for (var seen = 0L; ; seen = Interlocked.Read(ref steps))
+            {
+                try
+                {
+                    await call.WaitAsync(StallTimeout, time, cancellationToken);
+                    return null;
+                }
+                catch (TimeoutException) when (seen != Interlocked.Read(ref steps))
+                {
+                    // The disk is slow, but not hung.
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or TimeoutException)
+        {
+            LogFailed(logger, e is StorageFullException ? LogLevel.Debug : LogLevel.Warning, disk.Id, disk.Status.Path, e.Message);
+            return e is IOException full && FileCalls.IsFull(full) ? new StorageFullException(e.Message) : e;
+        }
+        finally
+        {
+            await abandoned.CancelAsync();
+        }
+
+        void OnProgress()
+        {
+            token.ThrowIfCancellationRequested();
+            Interlocked.Increment(ref steps);
+        }
+    }
+
+    private static void Write(StagedSnapshot snapshot, DiskReport disk, Action onProgress)
+    {
+        // The new snapshot replaces the old one, so it needs the reserve only briefly.
+        var folder = new SnapshotFolder(disk.Status.Path);
+        if (snapshot.Bytes - folder.MeasureBytes() > Math.Max(0, disk.Status.AvailableBytes))
+        {
+            throw new StorageFullException("The disks have too little free space for a snapshot.");
+        }
+
+        folder.Write(snapshot.Info, snapshot.Open, onProgress);
+    }
+
+    [LoggerMessage(EventId = 4953, Message = "Failed to update the metadata snapshot on disk {Disk} ({Path}): {Reason}")]
+    private static partial void LogFailed(ILogger logger, LogLevel level, DiskId disk, string path, string reason);
+}

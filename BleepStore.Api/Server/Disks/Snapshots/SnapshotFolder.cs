@@ -1,0 +1,164 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using BleepStore.Metadata.Files;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Api.Server.Disks.Snapshots;
+
+/// <summary>Describes a metadata snapshot. It is stored as <c>snapshot.json</c> next to the snapshot's files.</summary>
+/// <param name="Time">The snapshot contains every change that was acknowledged before this time.</param>
+/// <param name="Boot">The number of the server start. Together with <paramref name="Sequence"/>, it orders snapshots without relying on a clock.</param>
+/// <param name="Files">The SHA-256 hash of each file, by name.</param>
+/// <param name="Disks">The disks that the node used, including those that the configuration does not list.</param>
+internal sealed record SnapshotInfo(
+    int Format, string StoreId, DateTimeOffset Time, uint Boot, long Sequence, string RootKeyId, Dictionary<string, string> Files, KnownDisk[] Disks)
+{
+    public const int CurrentFormat = 1;
+}
+
+/// <summary>
+/// The metadata snapshots on one disk. Each is a directory that is renamed into place once its files are synced and verified. All methods block.
+/// </summary>
+internal sealed partial class SnapshotFolder(string disk)
+{
+    public const string Name = "metadata-snapshots";
+
+    private const string InfoFile = "snapshot.json";
+    private const string UnfinishedName = "unfinished";
+    private const int MaxInfoBytes = 1 << 20;
+    private const int BufferBytes = 1 << 20;
+
+    // Frequent syncs keep each call short, so that a slow disk can be told from a hung one.
+    private const int BuffersPerSync = 32;
+
+    private readonly string _path = Path.Join(disk, Name);
+
+    /// <summary>Returns a file's hash. <paramref name="onProgress"/> is called after each block and may throw to cancel.</summary>
+    public static string Hash(Stream file, Action onProgress) => Copy(file, target: null, onProgress);
+
+    /// <summary>Writes an owner-only file, syncs it and reads it back from the device.</summary>
+    /// <exception cref="InvalidDataException">The copy does not have the expected hash.</exception>
+    public static void CopyVerified(Stream source, string path, string hash, Action onProgress)
+    {
+        using var file = MetadataFiles.CreatePrivate(path, FileShare.Read);
+        var isIntact = Copy(source, file, onProgress) == hash;
+        FileCalls.SyncFile(file.SafeFileHandle, path);
+        FileCalls.DropCached(file.SafeFileHandle);
+        file.Position = 0;
+        if (!isIntact || Hash(file, onProgress) != hash)
+        {
+            throw new InvalidDataException($"{Path.GetFileName(path)} does not match its checksum.");
+        }
+    }
+
+    /// <summary>Returns null if the directory has no valid description.</summary>
+    public static SnapshotInfo? FindInfo(string directory)
+    {
+        try
+        {
+            using var file = File.OpenRead(Path.Join(directory, InfoFile));
+            return file.Length <= MaxInfoBytes && JsonSerializer.Deserialize(file, Json.Default.SnapshotInfo) is { Format: SnapshotInfo.CurrentFormat } info
+                && Path.GetFileName(directory) == NameOf(info) ? info : null;
+        }
+        catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Lists the directories of the complete snapshots.</summary>
+    public string[] List() => Directory.Exists(_path) ? [.. Directory.GetDirectories(_path).Where(path => Path.GetFileName(path) != UnfinishedName)] : [];
+
+    /// <summary>Returns the space that the snapshots use.</summary>
+    public long MeasureBytes() => Directory.Exists(_path) ? new DirectoryInfo(_path).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length) : 0;
+
+    /// <summary>Durably adds a snapshot, and keeps the older ones.</summary>
+    /// <param name="open">Opens one of the snapshot's files by name.</param>
+    public void Write(SnapshotInfo info, Func<string, Stream> open, Action onProgress)
+    {
+        if (!StorageRoot.IsThere(disk))
+        {
+            throw new IOException("The disk is not mounted.");
+        }
+
+        var unfinished = Path.Join(_path, UnfinishedName);
+        CreatePrivateDirectory(_path);
+        Delete(unfinished);
+        CreatePrivateDirectory(unfinished);
+        try
+        {
+            foreach (var (name, hash) in info.Files)
+            {
+                using var source = open(name);
+                CopyVerified(source, Path.Join(unfinished, name), hash, onProgress);
+            }
+
+            using var description = new MemoryStream(JsonSerializer.SerializeToUtf8Bytes(info, Json.Default.SnapshotInfo));
+            CopyVerified(description, Path.Join(unfinished, InfoFile), Convert.ToHexStringLower(SHA256.HashData(description.ToArray())), onProgress);
+            FileCalls.SyncDirectory(unfinished);
+            onProgress();
+            Directory.Move(unfinished, Path.Join(_path, NameOf(info)));
+            FileCalls.SyncDirectory(_path);
+            FileCalls.SyncDirectory(disk);
+        }
+        finally
+        {
+            Delete(unfinished);
+        }
+    }
+
+    /// <summary>Deletes everything except the given snapshot.</summary>
+    public void KeepOnly(SnapshotInfo info, Action onProgress)
+    {
+        foreach (var directory in Directory.Exists(_path) ? Directory.GetDirectories(_path).Where(path => Path.GetFileName(path) != NameOf(info)) : [])
+        {
+            onProgress();
+            Delete(directory);
+        }
+    }
+
+    // The time makes the name unique if unchanged metadata is copied again.
+    private static string NameOf(SnapshotInfo info) => string.Create(CultureInfo.InvariantCulture, $"{info.Time.UtcDateTime:yyyyMMdd'T'HHmmss.fffffff'Z'}-{info.Boot}-{info.Sequence}");
+
+    private static string Copy(Stream source, FileStream? target, Action onProgress)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var buffer = new byte[Math.Clamp(source.Length, 1, BufferBytes)];
+        for (var count = 1; source.Read(buffer) is > 0 and var length; count++)
+        {
+            hash.AppendData(buffer, 0, length);
+            target?.Write(buffer, 0, length);
+            if (target is not null && count % BuffersPerSync == 0)
+            {
+                FileCalls.SyncFile(target.SafeFileHandle, target.Name);
+            }
+
+            onProgress();
+        }
+
+        return Convert.ToHexStringLower(hash.GetHashAndReset());
+    }
+
+    private static void CreatePrivateDirectory(string path)
+        => _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+
+    private static void Delete(string directory)
+    {
+        if (Directory.Exists(directory))
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+
+    [JsonSourceGenerationOptions(
+        PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+        WriteIndented = true,
+        Converters = [typeof(DiskIdConverter)])]
+    [JsonSerializable(typeof(SnapshotInfo))]
+    private sealed partial class Json : JsonSerializerContext;
+}

@@ -1,0 +1,129 @@
+using System.Text.Json.Nodes;
+using BleepStore.Api.Server.Admin;
+using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Server.Disks;
+using BleepStore.Storage.Pool;
+using BleepStore.Tests.Ownership;
+
+namespace BleepStore.Tests.DiskOperations;
+
+/// <summary>The <c>disk</c> commands against a running server.</summary>
+public sealed class DiskCommandTests
+{
+    [Fact]
+    [Slow]
+    public async Task A_disk_is_added_and_another_is_drained_until_it_is_safe_to_remove()
+    {
+        await using var store = new PoolDeployment(disks: 3, "2+1");
+        await store.StartAsync();
+        await store.PutAsync("large", 600_000);
+        await store.PutAsync("packed", 20_000);
+        await store.Server.Log.WaitForAsync("Erasure code 2+1 on 3 disks survives the loss of any 1 disk.");
+        (await store.RunAsync(ExitCodes.Success, "disk", "list", "--check")).ShouldMatch(@"(?s)share a device.*same device as the metadata.*up to 4 KiB are stored in the metadata");
+
+        (await store.RunAsync(ExitCodes.Failure, "disk", "drain", store.Disks[0])).ShouldContain("too few disks");
+        (await store.RunAsync(ExitCodes.Failure, "disk", "drain", "no\u001b[2Jdisk")).ShouldMatch(@"No disk is named no[^\x1b]+disk");
+        (await store.RunAsync(ExitCodes.Failure, "disk", "add", "relative")).ShouldContain("absolute path");
+        (await store.RunAsync(ExitCodes.Failure, "disk", "fail", store.Disks[0])).ShouldContain("is online");
+        await store.RunAsync(ExitCodes.Usage, "disk", "drain", store.Disks[0], "--timeout", "1m");
+
+        var added = (string)JsonNode.Parse(await store.RunAsync(ExitCodes.Success, "disk", "add", store.CreateDirectory("new"), "--json"))!["id"]!;
+        (await store.RunAsync(ExitCodes.Success, "disk", "drain", added)).ShouldContain("drain");
+        (await store.RunAsync(ExitCodes.Success, "disk", "drain", added, "--cancel")).ShouldContain("is active");
+        (await store.RunAsync(ExitCodes.Success, "disk", "drain", store.Disks[0] + "/", "--wait", "--timeout", "100s")).ShouldContain("safe to remove");
+        (await store.GetAsync("/metrics")).ShouldMatch($@"\nbleepstore_disk_state\{{[^}}]*location=""{store.Disks[0]}""[^}}]*state=""drained""[^}}]*\}} 1\n");
+
+        // Without the drained disk, the store still survives the loss of the metadata and one more disk.
+        await store.StopAsync(isClean: false);
+        store.Unmount(store.Disks[0]);
+        store.Unmount(store.Disks[1]);
+        Directory.Delete(store.Data, recursive: true);
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("large", "packed");
+    }
+
+    [Fact]
+    [Slow]
+    public async Task Offline_disks_degrade_the_server_until_they_are_replaced_or_rebuilt()
+    {
+        await using var store = new PoolDeployment(disks: 4, "2+1");
+        await store.StartAsync();
+        await store.PutAsync("large", 600_000);
+
+        store.Unmount(store.Disks[0]);
+        await TestTimeout.UntilAsync(async () => (await store.GetAsync("/health")).Contains("1 offline disk", StringComparison.Ordinal));
+        (await store.GetAsync("/health")).ShouldNotContain(store.Disks[0]);
+        await store.GetAsync("/readyz");
+        (await store.GetAsync("/metrics")).ShouldMatch($@"\nbleepstore_disk_online\{{[^}}]*location=""{store.Disks[0]}""[^}}]*\}} 0\n");
+        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldMatch($@"offline +- +- +{store.Disks[0]}");
+        (await store.RunAsync(ExitCodes.Success, "disk", "fail", store.Disks[0], "--wait", "--timeout", "100s")).ShouldContain("The repair is complete.");
+
+        (await store.RunAsync(ExitCodes.Failure, "disk", "replace", store.Disks[1])).ShouldContain("is online");
+        await store.RunAsync(ExitCodes.Success, "disk", "replace", store.Disks[0], "--wait", "--timeout", "100s");
+        await TestTimeout.UntilAsync(async () => await store.ListAsync() is var list && list["problems"]!.AsArray().Count == 0 && list["disks"]!.AsArray().Count == 4);
+        store.Unmount(store.Disks[1]);
+        await store.ShouldHaveAsync("large");
+    }
+
+    [Fact]
+    public async Task A_store_without_a_pool_lists_its_directory_and_explains_how_to_get_several_disks()
+    {
+        using var home = new TemporaryDirectory();
+        await using var store = new Deployment(home.Path);
+        await store.StartAsync();
+
+        (await store.RunSuccessfullyAsync("disk", "list", "--check")).ShouldMatch($@"(?s)active .*{store.Objects}.*Object data: It has one copy.*Metadata: +It has one copy");
+        foreach (var verb in new[] { "add", "drain", "replace", "fail" })
+        {
+            var (exitCode, output) = await store.RunAsync("disk", verb, home.Path);
+            exitCode.ShouldBe(ExitCodes.Failure);
+            output.ShouldContain("storage.disks");
+        }
+
+        await store.StopAsync();
+        (await store.RunAsync("disk", "restore-metadata")).ExitCode.ShouldBe(ExitCodes.Usage);
+    }
+
+    [Theory]
+    [InlineData("0000000A", "0000000a")]
+    [InlineData("b:/mnt/d1/", "0000000b")]
+    [InlineData("/mnt/d2", "0000000d")]
+    [InlineData("/mnt/d1", "several disks")]
+    [InlineData("c:/mnt/d1", "No disk")]
+    public void A_name_selects_exactly_one_disk(string name, string expected)
+    {
+        DiskView[] disks = [Disk("0000000a", "a", "/mnt/d1"), Disk("0000000b", "b", "/mnt/d1"), Disk("0000000c", "b", "/mnt/d2") with { State = "draining", Online = false }, Disk("0000000d", "b", "/mnt/d2")];
+        string? found = null;
+
+        var error = Record.Exception(() => found = DiskRoutes.Resolve(disks, name).Id);
+
+        (found ?? error!.Message).ShouldContain(expected);
+
+        static DiskView Disk(string id, string node, string path) => new(id, node, null, path, null, "active", true, null, 1, 1, false);
+    }
+
+    [Theory]
+    [InlineData("-", "on 1 node and needs a quorum of 1, so it does not survive the loss of a node.")]
+    [InlineData("----", "quorum of 3, so it survives the loss of any 1 node.")]
+    [InlineData("aab", "any 1 node. It does not survive the loss of a zone.")]
+    [InlineData("aabbc", "any 2 nodes. It survives the loss of any 1 zone.")]
+    public void Cluster_metadata_survives_the_losses_that_leave_a_quorum(string zones, string expected)
+        => RedundancyText.OfQuorum([.. zones.Select(zone => zone == '-' ? null : $"{zone}")]).ShouldEndWith(expected);
+
+    [Theory]
+    [InlineData("abc", "even with any 2 disks, 'bleepstore disk restore-metadata' recovers all but about the last 5 minutes of changes.")]
+    [InlineData("aam", "Some copies share a device, so it survives the loss of any 1 device.")]
+    [InlineData("mm", "does not survive the loss of that device.")]
+    public void Snapshots_count_only_devices_other_than_that_of_the_metadata(string devices, string expected)
+        => RedundancyText.OfSnapshots("metadata.db", TimeSpan.FromMinutes(5), [.. devices.Select(device => $"{device}")], "m").ShouldEndWith(expected);
+
+    [Fact]
+    public void A_cluster_states_the_disks_nodes_and_zones_that_object_data_survives()
+    {
+        var disks = Enumerable.Range(1, 6).Select(number => new DiskReport(new DiskId((uint)number), DiskState.Active, new DiskStatus($"n{number % 3}", "/d") { Zone = "z" }));
+
+        RedundancyText.OfPool(new PoolStatus(new ErasureCode(4, 2), new FailureTolerance(2, 2, 1, 0), [.. disks]), isCluster: true)
+            .ShouldBe("Erasure code 4+2 on 6 disks survives the loss of any 2 disks. It survives the loss of any 1 node. It does not survive the loss of a zone.");
+    }
+}
