@@ -25,6 +25,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     public static string Normalize(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
+    /// <summary>Inspects the directories and opens the disks that they hold.</summary>
     /// <exception cref="PoolChangeException">The directories overlap, or too few are usable.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {

@@ -49,7 +49,7 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
         _ = session.CleanUpAsync(_work, Release);
     }
 
-    private ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => session.WaitAsync(_work = session.Start(calls), cancellationToken);
+    private ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => session.WaitAsync(_work = session.StartAsync(calls), cancellationToken);
 
     private async ValueTask AdmitAsync(long dataLength, CancellationToken cancellationToken)
     {

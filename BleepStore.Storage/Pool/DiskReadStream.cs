@@ -32,11 +32,13 @@ internal sealed class DiskReadStream : ReadOnlyStream
     /// <summary>Opens the range and reads its first frames. Returns null if the disk is mounted and does not hold the shard.</summary>
     public static async ValueTask<DiskReadStream?> OpenAsync(DiskSession session, StoredBlob shard, long offset, long length, CancellationToken cancellationToken)
     {
+#pragma warning disable CA2000 // The caller disposes the stream, or this method does if it cannot be opened.
         var stream = new DiskReadStream(session, shard, offset, length);
+#pragma warning restore CA2000
         var isOpen = false;
         try
         {
-            await session.WaitAsync(stream._work = session.Start(stream.Open), cancellationToken);
+            await session.WaitAsync(stream._work = session.StartAsync(stream.Open), cancellationToken);
             if (stream is { _filled: 0, _corruption: { } corruption })
             {
                 throw corruption;
@@ -96,7 +98,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
         cancellationToken.ThrowIfCancellationRequested();
         if (!_isFilling && _consumed == _filled && _file is not null)
         {
-            (_work, _isFilling) = (_session.Start(Fill), true);
+            (_work, _isFilling) = (_session.StartAsync(Fill), true);
         }
 
         // After a cancellation, the next read waits for the same work.

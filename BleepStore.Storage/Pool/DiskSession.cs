@@ -9,7 +9,9 @@ namespace BleepStore.Storage.Pool;
 /// A disk from the time it is opened until it fails. All file calls run on the session's own threads. A caller stops waiting when the disk fails,
 /// so the calls must use only memory that the caller does not reuse.
 /// </summary>
+#pragma warning disable CA1001 // Closing the session stops the threads.
 internal sealed class DiskSession
+#pragma warning restore CA1001
 {
     private const int MaxThreads = 16;
     private const int MaxQueuedCalls = 4096;
@@ -28,7 +30,9 @@ internal sealed class DiskSession
         Measure();
         TestWrite();
         Storage = new LocalObjectStorage(root, settings.CrashPoints, settings.Packs, settings.Time, MaxThreads);
-        _closed = new Lazy<Task>(() => Task.Run(CloseCoreAsync));
+#pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
+        _closed = new Lazy<Task>(() => Task.Run(CloseCoreAsync, CancellationToken.None));
+#pragma warning restore VSTHRD011
     }
 
     public StorageRoot Root { get; }
@@ -68,18 +72,18 @@ internal sealed class DiskSession
 
     /// <summary>Queues file calls. Pass the result to <see cref="WaitAsync"/>.</summary>
     /// <exception cref="StorageUnavailableException">The disk has failed, or its queue is full.</exception>
-    public Task Start(Action calls)
+    public Task StartAsync(Action calls)
     {
         if (Interlocked.Increment(ref _queued) <= MaxQueuedCalls && Health.Problem is null)
         {
-            return Enqueue(calls);
+            return EnqueueAsync(calls);
         }
 
         Interlocked.Decrement(ref _queued);
         throw Health.Problem is { } problem ? Unavailable(problem) : new StorageUnavailableException($"Disk {Root.Path} has too many queued operations.", isThrottled: true);
     }
 
-    public ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => WaitAsync(Start(calls), cancellationToken);
+    public ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => WaitAsync(StartAsync(calls), cancellationToken);
 
     /// <summary>Waits for work on the disk's threads. The work may still be running when this method throws.</summary>
     /// <exception cref="StorageUnavailableException">The disk has failed or returned an error.</exception>
@@ -104,7 +108,7 @@ internal sealed class DiskSession
     {
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Interlocked.Increment(ref _queued);
-        await Enqueue(cleanUp).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await EnqueueAsync(cleanUp).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Admits a write of the given size. Pass the size to <see cref="DiskSpaceBudget.Settle"/> afterward.</summary>
@@ -172,7 +176,7 @@ internal sealed class DiskSession
         }
     }
 
-    private Task Enqueue(Action calls)
+    private Task EnqueueAsync(Action calls)
     {
         try
         {
@@ -181,7 +185,7 @@ internal sealed class DiskSession
         catch (ObjectDisposedException)
         {
             // The session is closed, so every file call except closing a file throws without touching the disk.
-            return Task.Run(calls);
+            return Task.Run(calls, CancellationToken.None);
         }
     }
 

@@ -14,6 +14,7 @@ internal sealed class FailureDomains
     private readonly Func<DiskEntry, string> _domainOf;
     private readonly int[] _sizes;
 
+    /// <summary>Groups the disks and chooses the code.</summary>
     /// <param name="members">The disks that count for the choice of a code.</param>
     /// <param name="configured">The code that an operator configured, or null.</param>
     public FailureDomains(ImmutableArray<DiskEntry> members, ErasureCode? configured, bool prefersReplicas)

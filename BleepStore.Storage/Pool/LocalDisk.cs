@@ -238,6 +238,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     private Task WaitForLockAsync(BlobId shard, CancellationToken cancellationToken)
         => _locks.TryGetValue(shard, out var held) ? held.Task.WaitAsync(cancellationToken) : Task.CompletedTask;
 
+    /// <summary>The fields that change together when the disk is opened or lost.</summary>
     /// <param name="Problem">Null if the session decides whether the disk is online.</param>
     private sealed record State(KnownDisk Place, DiskId Replaces, DiskSession? Session, string? Problem);
 

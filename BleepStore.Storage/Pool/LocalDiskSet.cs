@@ -157,7 +157,9 @@ internal sealed class LocalDiskSet : IDiskSet
         path = DiskDiscovery.Normalize(path);
         await _changes.WaitAsync(cancellationToken);
         var known = _mounts.Directories.FirstOrDefault(directory => directory.Path == path);
+#pragma warning disable CA2000 // The set owns the directory once it is added.
         var target = known ?? new DiskDirectory(path, isConfigured: false, _settings);
+#pragma warning restore CA2000
         try
         {
             if (known is null && isReplacement)

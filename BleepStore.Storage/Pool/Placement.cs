@@ -38,6 +38,7 @@ internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
 
     public ErasureCode Code => new(DataShards, Slots.Length - DataShards);
 
+    /// <summary>Parses a locator.</summary>
     /// <exception cref="BlobCorruptException">The locator is malformed.</exception>
     public static Placement Parse(BlobId blob, string locator)
     {

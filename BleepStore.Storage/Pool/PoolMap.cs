@@ -45,6 +45,7 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     [JsonIgnore]
     public bool IsSurveyed => SurveyedEpoch == Epoch;
 
+    /// <summary>Parses the stored form of a map.</summary>
     /// <exception cref="InvalidDataException">The map is corrupt or from a newer release.</exception>
     public static PoolMap Parse(string text)
     {

@@ -62,6 +62,9 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
 
     private sealed class ResumingStream(PoolReader reader, StoredBlob blob, Stream content, long position, long end) : ReadOnlyStream
     {
+        private StoredBlob _blob = blob;
+        private Stream _content = content;
+        private long _position = position;
         private long _resumedAt = -1;
 
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -70,28 +73,28 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
             {
                 try
                 {
-                    var read = await content.ReadAsync(buffer, cancellationToken);
-                    position += read;
+                    var read = await _content.ReadAsync(buffer, cancellationToken);
+                    _position += read;
                     return read;
                 }
-                catch (IOException e) when (e is BlobCorruptException or StorageUnavailableException && position != _resumedAt)
+                catch (IOException e) when (e is BlobCorruptException or StorageUnavailableException && _position != _resumedAt)
                 {
-                    _resumedAt = position;
-                    var (resumed, current) = await reader.OpenCurrentAsync(blob, position, end - position, cancellationToken);
+                    _resumedAt = _position;
+                    var (resumed, current) = await reader.OpenCurrentAsync(_blob, _position, end - _position, cancellationToken);
                     if (resumed is null)
                     {
                         throw;
                     }
 
-                    await content.DisposeAsync();
-                    (content, blob) = (resumed, current);
+                    await _content.DisposeAsync();
+                    (_content, _blob) = (resumed, current);
                 }
             }
         }
 
         public override async ValueTask DisposeAsync()
         {
-            await content.DisposeAsync();
+            await _content.DisposeAsync();
             await base.DisposeAsync();
         }
 
@@ -99,7 +102,7 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
         {
             if (disposing)
             {
-                content.Dispose();
+                _content.Dispose();
             }
 
             base.Dispose(disposing);

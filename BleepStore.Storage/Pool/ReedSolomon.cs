@@ -70,7 +70,7 @@ internal sealed class ReedSolomon
 
     private static void RequireFrames(ReadOnlySpan<byte[]> frames, int count, int length)
     {
-        ArgumentOutOfRangeException.ThrowIfNotEqual(frames.Length, count);
+        ArgumentOutOfRangeException.ThrowIfNotEqual(frames.Length, count, nameof(frames));
         foreach (var frame in frames)
         {
             ArgumentOutOfRangeException.ThrowIfGreaterThan(length, frame.Length);

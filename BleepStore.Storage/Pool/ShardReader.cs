@@ -47,7 +47,9 @@ internal sealed class ShardReader : ReadOnlyStream
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, blobLength - offset);
+#pragma warning disable CA2000 // The caller disposes the stream, or this method does if it cannot be opened.
         var reader = new ShardReader(blob, blobLength, placement, findDisk, offset, length, onDamage, time);
+#pragma warning restore CA2000
         var isLoaded = false;
         try
         {

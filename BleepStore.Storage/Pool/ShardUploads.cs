@@ -23,6 +23,7 @@ internal sealed class ShardUploads : IAsyncDisposable
     private ITimer? _timer;
     private volatile bool _isCheckDue;
 
+    /// <summary>Prepares one upload for each target.</summary>
     /// <param name="start">Starts an upload. It is first called when there is something to read.</param>
     public ShardUploads(IReadOnlyList<IDisk?> targets, StripeRing ring, Action<ShardUpload> start, Func<IReadOnlyList<bool>, bool> isEnough, TimeProvider time)
     {

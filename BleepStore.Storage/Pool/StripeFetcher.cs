@@ -28,6 +28,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     private ITimer? _timer;
     private volatile bool _isTimerSet;
 
+    /// <summary>Prepares to read a range, without opening any shard yet.</summary>
     /// <param name="last">The frames needed from the last stripe of the range.</param>
     public StripeFetcher(BlobId blob, long blobLength, Placement placement, Func<DiskId, IDisk?> findDisk, StripeRange last, Action<int> onDamage, TimeProvider time)
     {

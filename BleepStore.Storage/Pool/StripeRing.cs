@@ -15,6 +15,7 @@ internal sealed class StripeRing : IDisposable
     private long _published;
     private volatile bool _isComplete;
 
+    /// <summary>Sizes the buffers for a blob.</summary>
     /// <param name="length">The blob's length, or null if unknown.</param>
     public StripeRing(ErasureCode code, long? length)
     {
