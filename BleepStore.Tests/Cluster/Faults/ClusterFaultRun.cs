@@ -40,7 +40,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     /// <summary>A run as the arguments want it: seed, seconds, and milliseconds of the pause.</summary>
     public static ClusterFaultRun Of(int[] numbers) => new(numbers[0], TimeSpan.FromSeconds(numbers[1]), TimeSpan.FromMilliseconds(numbers.ElementAtOrDefault(2)));
 
-    /// <summary>Runs to the end of its time; the answer is the exit code.</summary>
+    /// <summary>Runs until its time is up, and returns the exit code.</summary>
     public async Task<int> RunAsync(TextWriter output)
     {
         using var network = new FaultNetwork(Machines);
@@ -111,9 +111,10 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             }
 
             // The faults of an odd round hit a drain or a change of the code.
-            var drained = round % 4 == 1 && _pool.HasSeveralDisks ? await _pool.DrainAsync(_random.Next(Machines)) : null;
+            var change = round % 2 == 1 && _isUpgraded ? (seed + (round / 2)) % 2 : -1;
+            var drained = change == 0 && _pool.HasSeveralDisks ? await _pool.DrainAsync(_random.Next(Machines)) : null;
             Count("drains", drained is null ? 0 : 1);
-            if (round % 4 == 3 && _isUpgraded)
+            if (change == 1)
             {
                 _pool.ChangeCode();
                 await RestartAsync("code changes", clients);
@@ -221,7 +222,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
         }
     }
 
-    /// <summary>Breaks something; the answer mends it.</summary>
+    /// <summary>Starts a random fault, and returns the action that ends it.</summary>
     private async Task<Func<Task>> BreakAsync(FaultNetwork network)
     {
         var victim = _random.Next(Machines);
