@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
@@ -147,6 +148,6 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
             await disks.OnAnnouncementAsync(context.Request.Query["from"].ToString());
         }
 
-        await context.Response.WriteAsJsonAsync(disks.Report(), DiskJson.Default.NodeDisks, cancellationToken: context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(disks.Report(), DiskReportJson.Default.NodeDisks, cancellationToken: context.RequestAborted);
     }
 }

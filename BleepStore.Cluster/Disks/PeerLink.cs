@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using BleepStore.Cluster.Members;
+using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -132,7 +133,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
                 {
                     SetOffline(response.StatusCode == HttpStatusCode.ServiceUnavailable ? Starting : "runs an older release");
                 }
-                else if (await response.Content.ReadFromJsonAsync(DiskJson.Default.NodeDisks, _stopping) is { } report && _owner.IsFrom(report, Peer))
+                else if (await response.Content.ReadFromJsonAsync(DiskReportJson.Default.NodeDisks, _stopping) is { } report && _owner.IsFrom(report, Peer))
                 {
                     SetOnline(report);
                 }

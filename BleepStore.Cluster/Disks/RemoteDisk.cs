@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 

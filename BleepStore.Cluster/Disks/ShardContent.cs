@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Net;
 using System.Runtime.ExceptionServices;
+using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 
 namespace BleepStore.Cluster.Disks;

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Members;
 
 namespace BleepStore.Cluster.Peers;
@@ -44,7 +43,7 @@ internal sealed class PeerClient : IDisposable
             using var response = await SendAsync(request, cancellationToken);
             response.EnsureSuccessStatusCode();
             await using var content = await ReadAsync(response, cancellationToken);
-            return await JsonSerializer.DeserializeAsync(content, DiskJson.Default.NodeDisks, cancellationToken) is { } report && report.Disks.Any(disk => disk.Status.IsOnline);
+            return await JsonSerializer.DeserializeAsync(content, DiskReportJson.Default.NodeDisks, cancellationToken) is { } report && report.Disks.Any(disk => disk.Status.IsOnline);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException)
         {

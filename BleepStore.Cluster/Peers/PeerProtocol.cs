@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Cluster.Peers;
 
-/// <summary>The paths, headers and text formats of the HTTP API that nodes use to exchange their state and metadata snapshots. <see cref="Disks.DiskProtocol"/> covers shards.</summary>
+/// <summary>The paths, headers and text formats of the HTTP API that nodes use to exchange their state and metadata snapshots. <see cref="DiskProtocol"/> covers shards.</summary>
 internal static class PeerProtocol
 {
     /// <summary>Returns the node's identity. The body is <see cref="IsNew"/> if it has never belonged to a cluster.</summary>

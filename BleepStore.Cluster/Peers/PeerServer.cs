@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Members;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;

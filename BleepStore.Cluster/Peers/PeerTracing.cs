@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using BleepStore.Cluster.Disks;
 using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Cluster.Peers;

@@ -1,4 +1,5 @@
 using BleepStore.Cluster.Disks;
+using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Tests.Storage;

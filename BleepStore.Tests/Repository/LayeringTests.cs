@@ -13,7 +13,7 @@ public sealed class LayeringTests
     [InlineData("bleepstore", "BleepStore.Api", "Wire", "Authentication", "Requests", "Rules", "Authorization", "Operations", "Pipeline", "CloudCredentials", "Maintenance", "Server,WebConsole,Minio", ".")]
     [InlineData("BleepStore.Metadata", "BleepStore.Metadata", "Records,RecordEncoding,Commands,Listing,Snapshots,.", "Files", "Engines", "Memory,Sqlite,Shared", "Local,Postgres,DynamoDb,Cosmos,Firestore,Etcd")]
     [InlineData("BleepStore.Storage", "BleepStore.Storage", "Checksums", ".", "FileSystem", "Local,Memory", "Pool", "Gateways", "Aws,Azure,Gcp,Sqlite")]
-    [InlineData("BleepStore.Cluster", "BleepStore.Cluster", "Members", ".", "Peers", "Log", "Coordination", "Blobs", "ClusterRecovery", "ClusterNode")]
+    [InlineData("BleepStore.Cluster", "BleepStore.Cluster", "Members", ".", "Peers", "Log", "Coordination", "Disks", "ClusterRecovery", "ClusterNode")]
     [InlineData("BleepStore.Events", "BleepStore.Events", ".", "Http", "Messages", "Dispatch", "Kafka,Nats,RabbitMq,Redis,Webhook", "EventSinks")]
     public void No_type_depends_on_a_higher_layer(string assembly, string root, params string[] layers)
     {

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 
-namespace BleepStore.Cluster.Disks;
+namespace BleepStore.Cluster.Peers;
 
 /// <summary>
 /// The part of the peer API that serves a node's disks. <c>/disks/{disk}</c> lists a disk's shards. <c>/disks/{disk}/{shard}</c> writes (PUT),
@@ -54,4 +54,4 @@ internal sealed record ReportedDisk(DiskId Id, DiskStatus Status);
 
 /// <summary>The wire format of a disk report.</summary>
 [JsonSerializable(typeof(NodeDisks))]
-internal sealed partial class DiskJson : JsonSerializerContext;
+internal sealed partial class DiskReportJson : JsonSerializerContext;
