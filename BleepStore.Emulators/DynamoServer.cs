@@ -51,12 +51,12 @@ internal sealed class DynamoServer : IAsyncDisposable
     public Func<string, Task>? BeforeResponse { get; set; }
 
     /// <summary>
-    /// Selects, by partition key, the items that a transaction does not apply until <see cref="ResumeTransaction"/> is called. While DynamoDB
-    /// commits a transaction, other clients can see such a state through reads that are not transactional.
+    /// Pauses a transaction partway: items whose partition key matches are not applied until <see cref="ResumeTransaction"/> is called.
+    /// Real DynamoDB exposes such partial states to nontransactional reads.
     /// </summary>
     public Predicate<byte[]>? PausedPartitions { get; set; }
 
-    /// <summary>A hook that receives the keys and write units of the items of each successful transaction.</summary>
+    /// <summary>A hook that is called for each successful transaction with each item's key and write units.</summary>
     public Action<IReadOnlyList<(string Partition, string Sort, double Units)>>? OnTransaction { get; set; }
 
     /// <summary>Applies the remaining items of the paused transaction.</summary>

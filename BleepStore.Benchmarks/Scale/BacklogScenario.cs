@@ -5,7 +5,10 @@ using Npgsql;
 
 namespace BleepStore.Benchmarks.Scale;
 
-/// <summary>Overwrites objects on three servers with events enabled, and counts the garbage rows and undelivered events in PostgreSQL over time.</summary>
+/// <summary>
+/// Overwrites objects on three servers with events enabled. Meanwhile, it samples two backlogs in PostgreSQL: data that awaits garbage
+/// collection, and undelivered events.
+/// </summary>
 internal static class BacklogScenario
 {
     private const string Schema = "backlog";
@@ -44,7 +47,8 @@ internal static class BacklogScenario
         Report(run, "event", events, writes);
     }
 
-    // The first third is the warmup. Background work runs in bursts, so the lowest samples of the other two thirds show the trend best.
+    // The first third of the run is the warmup. Compare the lowest samples of the second and last thirds, because background work runs in
+    // bursts and the other samples are noisy.
     private static void Report(ScaleRun run, string name, List<long> samples, long writes)
     {
         var lowest = samples.Chunk(SamplesPerThird).Select(third => third.Min()).ToArray();

@@ -75,7 +75,7 @@ internal static class HotKeyScenario
 
     private static Payload Encode(long value, long sizeBytes) => new(Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture).PadRight((int)sizeBytes)));
 
-    // After any other response, the number of applied increments is unknown.
+    // Any other error leaves the number of applied increments unknown, so stop the scenario.
     private static void Require(HttpConnection connection, ResponseSummary response)
     {
         if (!response.IsSuccess)

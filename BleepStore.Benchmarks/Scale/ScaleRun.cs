@@ -33,7 +33,9 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
         return LoadRun.RunAsync([.. targets], [], load, static _ => { }, stop ?? cancellationToken);
     }
 
-    /// <summary>Measures new objects on each group of servers in interleaved rounds, and returns the medians in the same order.</summary>
+    /// <summary>
+    /// Measures PUTs of new objects on each group of servers in interleaved rounds, and returns the medians in the order of the groups.
+    /// </summary>
     public async Task<LoadResult[]> CompareAsync(params (string Name, ScaleServer[] Servers)[] groups)
     {
         var probes = groups.Select(group => new Probe(group.Name, load => PutAsync(group.Servers, load), settings.Load));

@@ -28,7 +28,7 @@ internal sealed class TemporaryPostgres : IAsyncDisposable
             await server.RunAsync(Command("initdb", "-D", "db", "-U", "bleep", "-A", "trust", "--locale=C", "--no-sync"));
             cancellationToken.ThrowIfCancellationRequested();
 
-            // The delay proxy stands for both network and disk, so that results do not depend on this host's disk.
+            // Turn fsync off so that results do not depend on this host's disk. The delay proxy simulates both network and disk latency.
             var options = string.Create(CultureInfo.InvariantCulture, $"-h 127.0.0.1 -p {server.Port} -k '' -c fsync=off -c max_connections=300");
             await server.RunAsync(Command("pg_ctl", "start", "-D", "db", "-l", "log", "-o", options));
             return server;

@@ -39,7 +39,10 @@ internal static class ThroughputScenarios
         run.CheckRate("Throughput of 1 server without delay", results[1], "baseline", results[0], atLeast: 0.9);
     }
 
-    /// <summary>Pauses each server in turn, because they differ: only the first server to start runs the background work. A long pause fences a server, so each turn uses a new store.</summary>
+    /// <summary>
+    /// Pauses each server in turn, because they differ: only the first server to start runs the background work. The other servers evict a
+    /// server that is paused for long, so each turn uses a new store.
+    /// </summary>
     public static async Task PauseAsync(ScaleRun run)
     {
         for (var number = 1; number <= 3; number++)
@@ -63,7 +66,7 @@ internal static class ThroughputScenarios
 
     private static async Task<(LoadResult Before, LoadResult During)> MeasurePauseAsync(ScaleRun run, ScaleServer paused, ScaleServer[] others)
     {
-        // The server is paused in the middle of its own writes. Those requests are expected to fail.
+        // Keep writing to the server so that it is paused in the middle of its writes. These requests are expected to fail.
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
         Task background = run.PutAsync([paused], run.Settings.Load with { Duration = TimeSpan.FromDays(1) }, stop: stop.Token);
         try

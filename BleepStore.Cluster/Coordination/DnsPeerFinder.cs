@@ -45,7 +45,7 @@ internal sealed class DnsPeerFinder(DnsDiscovery dns)
         }
         catch (SocketException)
         {
-            // The name has no records yet.
+            // The DNS name has no records yet.
             return [];
         }
     }

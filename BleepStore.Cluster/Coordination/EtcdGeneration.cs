@@ -45,7 +45,7 @@ internal sealed class EtcdGeneration
     /// <summary>Returns the ID of the etcd cluster that this node belongs to, or 0 if it is unknown.</summary>
     public ulong GetClusterId() => _current?.ClusterId ?? 0;
 
-    /// <summary>Reports a rollback if a peer remembers a later generation of the same data directory.</summary>
+    /// <summary>Reports a rollback if a peer has seen a later generation of this data directory than the one on disk.</summary>
     public void Compare(Generation? remembered)
     {
         if (_current is { } current && remembered?.DirectoryId == current.DirectoryId && remembered.Counter > current.Counter)
@@ -77,7 +77,7 @@ internal sealed class EtcdGeneration
         }
     }
 
-    /// <summary>Discards the generation, so that the generations that peers remember are no longer compared with this node's.</summary>
+    /// <summary>Discards the generation, so that the next one starts afresh and is not mistaken for a rollback.</summary>
     public void Reset()
     {
         _current = null;

@@ -37,7 +37,9 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
         File.Delete(_replacementMarker);
     }
 
-    /// <summary>Returns a client for the current peers. It is reused, because under load the first connection can take longer than one attempt.</summary>
+    /// <summary>
+    /// Returns a client for the current peers. The client is reused, because under load, connecting can take longer than one attempt.
+    /// </summary>
     public EtcdMembership GetOthers()
     {
         var peers = PeerRegistry.GetPeers(settings);
@@ -54,8 +56,9 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     public void Dispose() => _others?.Dispose();
 
     /// <summary>
-    /// Determines the initial member list. A wiped or stale member has lost Raft votes and commits, so it is removed and added under a new identity, which
-    /// requires a quorum. A node that was never a member, or that an operator removed, waits to be added.
+    /// Determines the member list with which etcd starts. A wiped or rolled-back member has lost Raft votes and commits, so it is removed
+    /// and added again under a new ID. That requires a quorum. If the node was never a member, or an operator removed it, it waits until an
+    /// operator adds it.
     /// </summary>
     public async ValueTask<(ImmutableArray<string> Members, bool IsNew)> JoinAsync(ImmutableArray<string> configured, CancellationToken cancellationToken)
     {

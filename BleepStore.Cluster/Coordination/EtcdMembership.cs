@@ -14,7 +14,7 @@ namespace BleepStore.Cluster.Coordination;
 /// cluster and to request the member list.
 /// </summary>
 /// <param name="seeds">The nodes to query.</param>
-/// <param name="getClusterId">See <see cref="EtcdOptions.GetClusterId"/>.</param>
+/// <param name="getClusterId">Returns the expected etcd cluster ID, or 0 to accept any.</param>
 internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCertificates certificates, Func<ulong>? getClusterId = null) : IMembership
 {
     // etcd rejects membership changes until it is healthy, which takes a few seconds after each change.

@@ -122,8 +122,8 @@ internal sealed class EtcdProcess : IDisposable
     }
 
     /// <summary>
-    /// Waits for etcd to exit. While the member has a leader, marks the cluster as bootstrapped and advances the <see cref="Generation"/>,
-    /// which peers use to detect a rollback.
+    /// Waits for etcd to exit. Meanwhile, whenever the member has a leader, marks the cluster as bootstrapped and advances the
+    /// <see cref="Generation"/> counter, which peers use to detect a rolled-back disk.
     /// </summary>
     private void WaitForExit(Process process)
     {
@@ -172,8 +172,8 @@ internal sealed class EtcdProcess : IDisposable
         {
             (members, isNew) = isRecovering ? ([$"{EtcdMembership.NameOf(_settings.Self)}={Text(_settings.Self.EtcdPeer)}"], true) : Blocking.Wait(_joiner.JoinAsync(members, _shutdown.Token));
 
-            // If this node was a member before, its old etcd data is deleted only now that it has rejoined.
-            // That is safe, because the quorum that removed the old member has every commit.
+            // Delete the old etcd data only now that the node has rejoined. No commit is lost, because the quorum that removed the old
+            // member has them all.
             _generation.Reset();
             _crashes.Reset();
             if (Directory.Exists(_data))

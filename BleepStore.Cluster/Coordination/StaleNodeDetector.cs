@@ -35,14 +35,17 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
     public Func<string?> FindStoreId { get; set; } = static () => null;
 
     /// <summary>
-    /// The nodes that were added but have not joined. They are contacted too, to detect a node that serves a different store.
+    /// The nodes that were added but have not joined. They receive greetings too, which reveals whether one of them serves a different
+    /// store.
     /// </summary>
     public IReadOnlyList<ClusterPeer> ExpectedNodes { get; set; } = [];
 
     /// <summary>The peers that are replacing their etcd member. For a few seconds, such a peer is missing from the member list.</summary>
     public IEnumerable<ClusterPeer> RejoiningNodes => _rejoining.Where(node => time.GetElapsedTime(node.Value) < RejoinTimeout).Select(node => node.Key);
 
-    /// <summary>Keeps a node that stopped because of a store ID conflict from serving again after a restart.</summary>
+    /// <summary>
+    /// Throws if this node previously stopped because it held a different store than its cluster. A restart must not clear that conflict.
+    /// </summary>
     /// <exception cref="IOException">The conflict is unresolved.</exception>
     public static void RequireNoConflict(ClusterSettings settings)
     {
@@ -61,7 +64,10 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
         return OwnGeneration.IsRolledBack;
     }
 
-    /// <summary>Gives a running cluster time to contact this empty node, which then rejoins instead of creating a store.</summary>
+    /// <summary>
+    /// Waits briefly for a greeting from a running cluster that lists this empty node as a member. If one arrives, the node rejoins that
+    /// cluster instead of creating a new store.
+    /// </summary>
     public async Task WaitForFormerClusterAsync(CancellationToken cancellationToken)
     {
         try
@@ -74,7 +80,10 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
         }
     }
 
-    /// <summary>Tells the peers that this node is about to remove its own member, so that they do not report a healthy cluster without it.</summary>
+    /// <summary>
+    /// Notifies the peers that this node is about to remove its own etcd member and rejoin. Otherwise, they would report the smaller
+    /// cluster as healthy.
+    /// </summary>
     public Task AnnounceRejoinAsync(CancellationToken cancellationToken) => Task.WhenAll(PeerRegistry.GetPeers(settings).Select(async peer =>
     {
         using var client = new PeerClient(peer, certificates, time, ResponseTimeout);
@@ -88,7 +97,10 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
         }
     }));
 
-    /// <summary>Handles a greeting from a node that lists this node as a member. Returns the sender's highest known generation.</summary>
+    /// <summary>
+    /// Handles a greeting from a node that lists this node as a member. Returns the highest generation that this node has seen from the
+    /// sender.
+    /// </summary>
     public string Answer(string greeting)
     {
         if (greeting.Split(' ', 4) is not [var storeId, var size, var generation, var node] || PeerProtocol.ReadPeer(node) is not { } sender)
@@ -103,7 +115,7 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
         }
         else if (_rejoining.TryGetValue(sender, out var announcedAt) && time.GetElapsedTime(announcedAt) > ResponseTimeout)
         {
-            // A greeting that arrives sooner may have been sent before the announcement.
+            // The sender has finished rejoining. The timeout excludes delayed greetings that were sent before its announcement.
             _rejoining.TryRemove(sender, out _);
         }
 
@@ -160,7 +172,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
                 var answered = await Task.WhenAll(members.Select(member => GreetAsync(member, greeting, isMember: true)));
                 await expected;
 
-                // Do not wait for an answer if there is only one peer. That peer may be a non-voting member, in which case this node is a quorum by itself.
+                // The rollback check is complete once any peer has responded. With only one peer, do not wait for a response: that peer may
+                // be a non-voting member, in which case this node is a quorum by itself.
                 if (answered.Contains(true) || members.Length < 2)
                 {
                     _checked.TrySetResult();

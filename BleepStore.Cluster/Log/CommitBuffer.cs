@@ -90,7 +90,9 @@ internal sealed class CommitBuffer
     /// overlap.
     /// </summary>
     /// <exception cref="InvalidDataException">There is a gap in the sequence.</exception>
-    /// <exception cref="LogCompactedException">The commit is a placeholder, so the replica needs a snapshot.</exception>
+    /// <exception cref="LogCompactedException">
+    /// The commit only stands in for rows that are not in the log, so the replica needs a snapshot.
+    /// </exception>
     public async ValueTask AddAsync(LogEntry entry, ReplicaFile file, CancellationToken cancellationToken)
     {
         if (entry.Number != Latest.Number + 1)

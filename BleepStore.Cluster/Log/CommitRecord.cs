@@ -5,8 +5,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>The contents of a log entry. Every replica applies the changes if all conditions hold, and skips them otherwise.</summary>
-/// <param name="Head">The store's head.</param>
-/// <param name="Epoch">See <see cref="ReplicaPosition.Epoch"/>.</param>
+/// <param name="Head">The head row, which holds the store's ID and format.</param>
+/// <param name="Epoch">A random number that changes whenever the log is created, migrated or recovered.</param>
 internal sealed record CommitRecord(ReadOnlyMemory<byte> Head, long Epoch)
 {
     public IReadOnlyList<RowCondition> Conditions { get; init; } = [];
@@ -19,7 +19,7 @@ internal sealed record CommitRecord(ReadOnlyMemory<byte> Head, long Epoch)
     /// <summary>True if the writer is a CLI command, which sees its commit only after the local server has written it to the replica file.</summary>
     public bool NeedsFlush { get; init; }
 
-    /// <summary>The checksum of a decoded record that has an epoch.</summary>
+    /// <summary>The checksum that the record was stored with. It is set only on a decoded record that has an epoch.</summary>
     public uint Checksum { get; private init; }
 
     /// <summary>Creates a record that sets the head and starts a new epoch.</summary>

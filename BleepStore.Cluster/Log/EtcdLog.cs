@@ -9,8 +9,9 @@ using Grpc.Core;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Stores the commit log as the revision history of one etcd key. Every commit also writes a small key that holds only the head, so that the
-/// latest position is cheap to read. A third key holds the log's epoch.
+/// Stores the commit log as the revision history of one etcd key. Every commit also writes a small key that holds only the head (the
+/// store's ID and format). Reading that key is a cheap way to find the latest position. A third key holds the epoch, a random number that
+/// changes whenever the log is created, migrated or recovered.
 /// </summary>
 internal sealed class EtcdLog : ICommitLog
 {
@@ -82,8 +83,8 @@ internal sealed class EtcdLog : ICommitLog
         }
         catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.OutOfRange } error)
         {
-            // An etcd error carries no cluster ID, so verify the ID with another read, which fails if the member belongs to another
-            // cluster.
+            // An etcd error carries no cluster ID, so it may have come from another cluster. Check with a second read, which fails in that
+            // case.
             await _members.RangeAsync(new RangeRequest { Key = _head }, cancellationToken);
             return error.Status.Detail.Contains("compacted", StringComparison.Ordinal) ? throw new LogCompactedException() : null;
         }

@@ -10,8 +10,10 @@ namespace BleepStore.Cluster.Log;
 internal readonly record struct LogEntry(long Position, long Number, ReadOnlyMemory<byte> Record);
 
 /// <summary>An entry to append to the commit log.</summary>
-/// <param name="Head">The head that <see cref="ICommitLog.FindHeadAsync"/> returns afterward.</param>
-/// <param name="Epoch">See <see cref="ReplicaPosition.Epoch"/>.</param>
+/// <param name="Head">
+/// The head row (the store's ID and format) that <see cref="ICommitLog.FindHeadAsync"/> returns after the append.
+/// </param>
+/// <param name="Epoch">A random number that changes whenever the log is created, migrated or recovered.</param>
 /// <param name="Record">An encoded <see cref="CommitRecord"/>.</param>
 internal readonly record struct NewEntry(ReadOnlyMemory<byte> Head, long Epoch, ReadOnlyMemory<byte> Record)
 {
@@ -38,8 +40,9 @@ internal interface ICommitLog : IDisposable
     ValueTask<long?> TryStartEpochAsync(long expected, NewEntry entry, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Appends an entry, regardless of concurrent entries, and returns its position. Returns null without appending if the log has a different
-    /// epoch or ends before a known position. Such a log was wiped, replaced, restored from a backup, migrated or recovered.
+    /// Appends an entry, regardless of concurrent entries, and returns its position. Returns null without appending if the log has a
+    /// different epoch or ends before a known position. That happens if the log was wiped, replaced, restored from a backup, migrated or
+    /// recovered.
     /// </summary>
     /// <param name="known">The position of an entry that the caller has seen.</param>
     ValueTask<long?> TryAppendAsync(long known, NewEntry entry, CancellationToken cancellationToken);

@@ -8,7 +8,8 @@ namespace BleepStore.Cluster.Log;
 
 /// <summary>
 /// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies
-/// them from etcd. The old head is replaced with one that no release accepts, so that servers without the log exit.
+/// them from etcd. The old head row, which holds the store's format, is replaced with one that no release accepts. This makes any remaining
+/// older servers exit.
 /// </summary>
 internal sealed class LegacyRowMigration(EtcdFailoverClient members, string prefix)
 {
@@ -33,7 +34,8 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
 
         if (SharedHead.Decode(former.Value.Span).Format != LegacyFormat)
         {
-            // Servers that use this format do not compare the head when they commit, so replacing it would not stop them.
+            // Servers that use a newer format would not notice a replaced head row, because their commits are not conditional on it. They
+            // would keep writing.
             throw new RowStoreException(RowStoreFault.Rejected, $"The etcd prefix {prefix} holds metadata that does not belong to a cluster log. Set a different cluster.etcd.prefix.");
         }
 
@@ -48,7 +50,7 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
         return true;
     }
 
-    /// <summary>Opens the legacy rows as the state at the first commit.</summary>
+    /// <summary>Opens the legacy rows as a snapshot at the position of the log's first commit.</summary>
     public SnapshotTransfer Open(ReplicaPosition first)
     {
         var (writer, from, hasMore) = (new RecordWriter(), _keys.FirstRow, true);

@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>Verifies that the commit log continues the local replica. During cluster recovery, it makes the log do so.</summary>
+/// <summary>
+/// Verifies that the commit log contains the local replica's last commit, so that the replica can keep following the log. During cluster
+/// recovery, it restarts the log from the replica if necessary.
+/// </summary>
 internal sealed class LogVerifier(ICommitLog log, ReplicaDirectory directory, ILogger logger)
 {
     /// <summary>Returns true if the log contains the replica's last commit.</summary>
@@ -14,7 +17,8 @@ internal sealed class LogVerifier(ICommitLog log, ReplicaDirectory directory, IL
             return await IsInLogAsync(file.Applied, cancellationToken);
         }
 
-        // A recovered log always gets a new epoch, so that it rejects commits from the nodes of the former cluster.
+        // Recovery always gives the log a new epoch (a random ID that each commit must match), so that the log rejects commits from nodes
+        // of the former cluster.
         if (await FindContinuationAsync(file.Applied, cancellationToken) is { } latest)
         {
             await AppendAsync(latest.Position, CommitRecord.StartEpoch(latest.Head), cancellationToken);
@@ -41,7 +45,7 @@ internal sealed class LogVerifier(ICommitLog log, ReplicaDirectory directory, IL
         }
         catch (Exception e) when (e is LogCompactedException or CorruptRecordException)
         {
-            // Any later commits are lost.
+            // The replica cannot read the rest of the log, so recovery loses any commits that it has not applied yet.
             return null;
         }
     }

@@ -277,7 +277,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
                 await commits.AddAsync(entry, _file!, cancellationToken);
             }
 
-            // If the replica file is new and empty, it can now serve reads, because the log is delivering every commit from the first one.
+            // A new, empty replica file can serve reads from now on, because the log is delivering all commits, starting with the first.
             View.Begin(_file!);
             View.OnReceived(commits.Position);
             while (commits.IsFull)

@@ -3,13 +3,13 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Determines the cluster's time, against which a node checks its own clock before it deletes data by age.
-/// This is the latest time that a majority of the voting nodes has reached.
+/// Determines the cluster's time: the latest time that the clocks of a majority of the voting nodes have reached. A node checks its own
+/// clock against this time before it deletes data by age.
 /// </summary>
 /// <remarks>
-/// There is one exception. If the result matches this node's own time, but no majority confirms that time, this node's clock may be slow.
-/// The latest peer's time is then used instead, so that retention and expiration periods do not start too early.
-/// A period ends only when this node's own clock agrees, so a minority of wrong clocks cannot shorten it.
+/// There is one exception. If that time matches this node's clock, but no majority confirms it, this node's clock may be slow. The time of
+/// the peer that is furthest ahead is then returned, so that retention and expiration periods do not start too early. A period ends only
+/// when this node's own clock agrees, so a minority of wrong clocks cannot shorten it.
 /// </remarks>
 internal static class QuorumTime
 {

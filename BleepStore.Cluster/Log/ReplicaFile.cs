@@ -111,7 +111,8 @@ internal sealed class ReplicaFile : IRowReader
                 return null;
             }
 
-            // The table and its index each hold every key, so this check finds keys that are already corrupt.
+            // Verify the file before adding checksums, which would otherwise hide existing corruption. The table and its index each hold
+            // every key, so the check finds corrupt keys by comparing them.
             database.Verify("PRAGMA integrity_check(1)");
             database.Execute(string.Create(CultureInfo.InvariantCulture, $"PRAGMA user_version = {Format}"));
         }
@@ -234,7 +235,7 @@ internal sealed class ReplicaFile : IRowReader
     {
         try
         {
-            // A snapshot can outlive the file that it reads.
+            // The file may have been deleted already, because a snapshot can outlive it.
             if (!_isCorrupt && File.Exists(Path))
             {
                 File.WriteAllBytes(Path + CorruptSuffix, []);

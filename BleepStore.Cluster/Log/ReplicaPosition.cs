@@ -19,7 +19,10 @@ internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemor
     /// </summary>
     public long Epoch { get; init; }
 
-    /// <summary>The entry's checksum, or 0 if the entry has no epoch. Every entry of an older release has a different head instead.</summary>
+    /// <summary>
+    /// The entry's checksum, or 0 if the entry has no epoch. Older releases wrote such entries. Those are told apart by <see cref="Head"/>,
+    /// which changed with every commit.
+    /// </summary>
     public uint Checksum { get; init; }
 
     /// <summary>The positions of the most recent commits whose conditions did not hold, in ascending order.</summary>

@@ -21,7 +21,10 @@ internal sealed class ReplicaQueries(SqliteDatabase database) : ISqliteQueries
         => _selectApplied.First(static row => RowRecord.HasEpoch(row.Bytes(2)) ? RowRecord.DecodePosition(row.Bytes(2)) : new ReplicaPosition(row.Int64(0), row.Int64(1), row.Bytes(2).ToArray()))
             ?? ReplicaPosition.None;
 
-    /// <summary>Writes the replica's log position. Once the log has an epoch, the <c>head</c> column holds the whole encoded position.</summary>
+    /// <summary>
+    /// Writes the replica's log position. If the position has an epoch (older releases wrote none), the <c>head</c> column holds the whole
+    /// encoded position.
+    /// </summary>
     public void SaveApplied(ReplicaPosition applied)
         => _saveApplied.Bind(applied.Position).Bind(applied.Number).Bind(applied.Epoch == 0 ? applied.Head.Span : RowRecord.Encode(new RecordWriter(), applied)).Run();
 
@@ -65,7 +68,7 @@ internal sealed class ReplicaSnapshot : IRowReader
         var rows = new SqliteReaders<ReplicaQueries>(path, static database => new ReplicaQueries(database), isReadOnly: false, isSnapshot: true);
         try
         {
-            // The first query pins the snapshot for all later queries.
+            // The first query starts the read transaction, so all later queries see the same state.
             return new ReplicaSnapshot(rows, onCorruption, await ReplicaQueries.ReadAsync(rows, argument: 0, static (rows, _) => rows.ReadApplied(), onCorruption, cancellationToken));
         }
         catch

@@ -32,7 +32,10 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
     /// <summary>The last commit received, or null while the replica is not following the log.</summary>
     public ReplicaPosition? Received => _commits?.Latest;
 
-    /// <summary>The highest position that has been readable in this process. A replica that was replaced with a snapshot can be behind it.</summary>
+    /// <summary>
+    /// The highest log position that has been readable in this process. The replica can fall behind this position when a snapshot replaces
+    /// it.
+    /// </summary>
     public long HighestPosition
     {
         get

@@ -17,7 +17,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     private const string LogChangedMessage = "The cluster log does not continue this node's metadata; etcd was recreated or restored from a backup. See bleepstore cluster recover.";
 
-    // A wait that times out reconnects to the log, so the next one is likely to succeed.
+    // A wait that times out triggers a reconnect to the log, so the next attempt is likely to succeed.
     private const int OutcomeAttempts = 3;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -52,7 +52,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public IRowReader LocalReplica => new LocalRows(this);
 
-    /// <summary>The lowest position that includes every commit of this process and everything that this process has read.</summary>
+    /// <summary>The lowest log position that includes all of this process's commits and reads.</summary>
     private long KnownPosition => Math.Max(Volatile.Read(ref _appended), Replica.View.HighestPosition);
 
     /// <summary>Opens the store and starts following the log. The store takes ownership of the log.</summary>
@@ -84,7 +84,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
         var head = await FindHeadAsync(cancellationToken);
         if (Replica.View.Received is { } received && received.Position == head?.Version)
         {
-            // Prefer the copy of the head that arrived with the commit, because that copy has been verified against a checksum.
+            // Prefer the copy of the head row that arrived with the commit, because that copy has been verified against a checksum.
             return head with { Value = received.Head };
         }
 
@@ -140,7 +140,8 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
             return await WaitForOutcomeAsync(position, known.Epoch, cancellationToken);
         }
 
-        // This is only a conflict if the replica can follow the log into a new epoch, as it does after a migration.
+        // The log rejected the append. If the replica can follow the log into a new epoch, as after a migration, report a conflict so that
+        // the caller retries. Otherwise, the log no longer matches this node's metadata.
         var head = await FindHeadAsync(cancellationToken);
         return head is null || (await Replica.View.WaitForAsync(head.Version, cancellationToken)).Epoch == known.Epoch
             ? throw new RowStoreException(RowStoreFault.Unavailable, LogChangedMessage)
@@ -225,7 +226,8 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     {
         public bool IsLocal => true;
 
-        // This includes every commit whose outcome is known. Waiting for any other commit would block local reads after a loss of quorum.
+        // This position includes every commit whose outcome this process knows. Do not wait for commits with an unknown outcome, because
+        // local reads would then block after a loss of quorum.
         private long Position => store.Replica.View.HighestPosition;
 
         public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)

@@ -38,8 +38,9 @@ internal static class RowRecord
     private const int Checksum = 9;
     private const int ChecksumFieldBytes = 2 + sizeof(uint);
 
-    // Precedes every record that has an epoch. Older releases read this byte as an unsupported format version and stop following the log.
-    // Without it, they would ignore the conditions and apply commits that every other replica skips.
+    // The first byte of every record that has an epoch (the random ID of the log, which older releases did not write). Older releases read
+    // this byte as an unsupported format version and stop following the log. Without this byte, they would ignore the conditions and apply
+    // commits that every other replica skips.
     private const byte EpochFormat = 2;
 
     /// <summary>Encodes a page of snapshot rows.</summary>
@@ -91,7 +92,7 @@ internal static class RowRecord
         return applied with { Skipped = [.. skipped] };
     }
 
-    /// <summary>Returns true for a record that has an epoch.</summary>
+    /// <summary>Returns true if the record starts with <see cref="EpochFormat"/>.</summary>
     public static bool HasEpoch(ReadOnlySpan<byte> record) => record is [EpochFormat, ..];
 
     public static RecordReader Open(ReadOnlySpan<byte> record) => RecordReader.Open(HasEpoch(record) ? record[1..] : record);

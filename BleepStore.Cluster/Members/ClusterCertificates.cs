@@ -102,7 +102,7 @@ public sealed class ClusterCertificates : IDisposable
         Own.Dispose();
     }
 
-    // The scalar must be less than the order of P-256, which holds unless its first 32 bits are all ones.
+    // The scalar must be less than the order of the P-256 curve. That is guaranteed unless its first 32 bits are all ones.
     private static byte[] DeriveScalar(string secret)
     {
         for (byte attempt = 0; ; attempt++)

@@ -15,7 +15,8 @@ internal static class CosmosConnection
         var isEmulator = options.Service.IsEmulator || (options.Credential is null
             ? options.ConnectionString.Contains("AccountEndpoint=http://", StringComparison.OrdinalIgnoreCase)
             : new Uri(options.ConnectionString).IsLoopback);
-        // The SDK resends requests only with endpoint discovery. It cannot disable certificate validation on a custom HTTP client.
+        // The SDK resends writes only if endpoint discovery is on, and preventing that requires a custom HTTP client. The SDK cannot
+        // disable certificate validation on a custom client, so turn discovery off when validation is disabled.
         var discoversEndpoints = !isEmulator && !options.ConnectionString.Contains("DisableServerCertificateValidation=true", StringComparison.OrdinalIgnoreCase);
         var settings = new CosmosClientOptions
         {

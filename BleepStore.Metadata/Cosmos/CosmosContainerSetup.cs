@@ -11,7 +11,7 @@ internal static class CosmosContainerSetup
     private const string RootPath = "/*";
     private const string TimeToLiveRemedy = "Set its default time to live to -1 (on, with no default).";
 
-    // Enables per-item expiration, which tombstones (items that mark deleted rows) need, without expiring other items.
+    // This value lets individual items expire without setting a default. Tombstones (items that mark deleted rows) rely on expiration.
     private const int NoDefaultExpiration = -1;
 
     /// <summary>Returns the container. An existing container is only read, so opening it needs no management permissions.</summary>
@@ -53,7 +53,7 @@ internal static class CosmosContainerSetup
     private static async Task<ContainerProperties> CreateAsync(CosmosClient client, CosmosOptions options, CancellationToken cancellationToken)
     {
         var properties = new ContainerProperties(options.Container, PartitionKeyPath) { DefaultTimeToLive = NoDefaultExpiration };
-        // Queries use only the key and the id, which is always indexed.
+        // Index only the key. Queries use only the key and the id, and the id is always indexed.
         properties.IndexingPolicy.IncludedPaths.Add(new IncludedPath { Path = KeyIndexPath });
         properties.IndexingPolicy.ExcludedPaths.Add(new ExcludedPath { Path = RootPath });
         var throughput = options.Service.Throughput == 0 ? null

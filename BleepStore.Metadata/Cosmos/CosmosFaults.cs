@@ -27,7 +27,9 @@ internal static class CosmosFaults
         _ => null,
     };
 
-    /// <summary>Returns whether the item does not exist. A 404 with a substatus concerns the container or a replica instead.</summary>
+    /// <summary>
+    /// Returns whether the item does not exist. A 404 with a substatus means that the container or a replica is the problem, not the item.
+    /// </summary>
     public static bool IsItemMissing(HttpStatusCode status, Headers headers) => status == HttpStatusCode.NotFound && NumberOf(headers, SubStatusHeader) == 0;
 
     /// <summary>Returns whether a write failed because its condition did not hold.</summary>

@@ -11,7 +11,10 @@ internal sealed record CosmosItem
 {
     public const string HeadId = "head";
 
-    /// <summary>The logical partition of the head, and of all rows in <see cref="SinglePartitionLayout"/>.</summary>
+    /// <summary>
+    /// The logical partition of the head item, which holds the store's ID and format. <see cref="SinglePartitionLayout"/> also keeps all
+    /// rows there.
+    /// </summary>
     public const string SharedPartition = "rows";
 
     [JsonPropertyName("id")]
@@ -49,8 +52,8 @@ internal sealed record CosmosItem
     public static string IdOf(RowKey key) => Base64Url.EncodeToString(SHA256.HashData(key.Bytes));
 
     /// <summary>
-    /// Returns an item that marks a deleted row and expires by itself. Unlike a deletion, it does not fail a batch if the row is missing, and needs
-    /// no permission to delete items.
+    /// Returns an item that marks a deleted row and expires by itself. Unlike a deletion, writing this item does not fail a batch if the
+    /// row is missing, and needs no permission to delete items.
     /// </summary>
     public static CosmosItem Tombstone(string id, string partition) => new() { Id = id, Partition = partition, SecondsToLive = 1 };
 

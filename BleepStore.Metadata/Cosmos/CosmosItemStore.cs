@@ -54,10 +54,11 @@ internal sealed class CosmosItemStore(Container container, TimeProvider time) : 
     private static Item ToItem(RowKey key, CosmosItem stored)
         => new(key, stored.Value, stored.Lock is null ? null : new RowKey(Convert.FromHexString(stored.Lock)), stored.ETag ?? throw MissingETag());
 
-    // The next write would be a creation, and its conflict would be mistaken for a released lock.
+    // Without an ETag, the next write would try to create the item. The resulting conflict would be mistaken for a released lock.
     private static RowStoreException MissingETag() => new(RowStoreFault.Unknown, "Cosmos DB returned an item without an ETag.");
 
-    // One operation needs many requests. If the caller had to repeat them all, a container with little throughput would never complete it.
+    // Retry each throttled request here. One operation needs many requests, and if the caller had to repeat them all, it might never finish
+    // on a container with low throughput.
     private async Task<T> RetryThrottledAsync<T>(Func<Task<T>> send, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();

@@ -4,7 +4,9 @@ using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>Sends the requests that both layouts use, with a timeout, and reports failures as <see cref="RowStoreException"/>.</summary>
+/// <summary>
+/// Sends the requests that every <see cref="ICosmosLayout"/> uses, with a timeout, and reports failures as <see cref="RowStoreException"/>.
+/// </summary>
 internal static class CosmosRequests
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);

@@ -4,7 +4,10 @@ using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>Stores rows in a Cosmos DB container. The head names the layout of the rows, which is chosen when the head is created and never changes.</summary>
+/// <summary>
+/// Stores rows in a Cosmos DB container. A head item holds the store's ID and format, and names the layout of the rows. The layout is
+/// chosen when the store is created and never changes.
+/// </summary>
 internal sealed class CosmosRowStore : IRowStore, IReferenceClock
 {
     private const string PartitionedName = "partitioned";
@@ -120,7 +123,7 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Returns null until the head exists, because another server may yet create the store with either layout.</summary>
+    /// <summary>Returns null until the store exists, because another server may still create it with either layout.</summary>
     private async ValueTask<ICosmosLayout?> FindLayoutAsync(CancellationToken cancellationToken)
     {
         if (_layout is null)

@@ -2,7 +2,9 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>A mapping of rows to logical partitions. Its members have the contracts of the same members of <see cref="IRowStore"/>.</summary>
+/// <summary>
+/// A mapping of rows to logical partitions. Each method has the same contract as the <see cref="IRowStore"/> method of that name.
+/// </summary>
 internal interface ICosmosLayout
 {
     Task<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken);

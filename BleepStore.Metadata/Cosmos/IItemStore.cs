@@ -4,7 +4,7 @@ namespace BleepStore.Metadata.Cosmos;
 
 /// <summary>A row or transaction record as it is stored. An item with neither a value nor a lock does not exist.</summary>
 /// <param name="Value">The value, or null if there is none. While the item is locked, this is the value from before the transaction.</param>
-/// <param name="Lock">The key of the record of the transaction that locked the item, or null.</param>
+/// <param name="Lock">The key of the transaction record that holds the lock, or null if the item is not locked.</param>
 /// <param name="ETag">A string that changes with every write and never repeats, or null if nothing is stored.</param>
 internal sealed record Item(RowKey Key, ReadOnlyMemory<byte>? Value = null, RowKey? Lock = null, string? ETag = null);
 

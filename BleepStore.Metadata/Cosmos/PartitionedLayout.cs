@@ -7,11 +7,13 @@ namespace BleepStore.Metadata.Cosmos;
 /// A commit creates a pending <see cref="TransactionRecord"/>, locks its rows, marks the record as committed, writes the rows and deletes the record.
 /// </summary>
 /// <remarks>
-/// Every write is conditional on an ETag, so a delayed write is harmless. Clocks affect only who waits for whom. Three rules ensure atomicity:
+/// Every write is conditional on an ETag, so a delayed write is harmless. Clocks only decide which of two transactions waits. Three rules
+/// ensure atomicity:
 /// <list type="number">
 /// <item>A record exists before its first lock, and commits only after all of its locks were acknowledged.</item>
 /// <item>A lock is released only after its record has left the pending state.</item>
-/// <item>A committed record is deleted only after all of its locks were released. A lock that outlives its record is therefore aborted.</item>
+/// <item>A committed record is deleted only after all of its locks were released. A lock without a record therefore belongs to an aborted
+/// transaction.</item>
 /// </list>
 /// </remarks>
 internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : ICosmosLayout
@@ -101,7 +103,7 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
     private static bool Satisfies(Item item, IReadOnlyList<RowCondition> conditions) => conditions.All(condition => !condition.Key.Equals(item.Key)
         || (item.Value is { } value ? condition.Expected is { } expected && value.Span.SequenceEqual(expected.Span) : condition.Expected is null));
 
-    /// <summary>Returns a locked row's value according to the record of the lock.</summary>
+    /// <summary>Returns a locked row's new value if the locking transaction has committed, and otherwise its old value.</summary>
     private static ReadOnlyMemory<byte>? ValueOf(Item locked, TransactionRecord? record)
         => record is { State: TransactionState.Committed } ? record.Rows[locked.Key] : locked.Value;
 
@@ -113,14 +115,15 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         }
         catch (Exception e) when (e is RowStoreException or OperationCanceledException)
         {
-            // The outcome does not depend on the cleanup. Readers follow the remaining locks, and a later writer or sweep removes them.
+            // The outcome does not depend on the cleanup. Readers resolve any remaining locks through the transaction record, and a later
+            // writer or SweepAsync removes them.
         }
     }
 
     private Task<Item[]> ReadItemsAsync(IEnumerable<RowKey> keys, CancellationToken cancellationToken)
         => Task.WhenAll(keys.Select(key => items.ReadAsync(key, cancellationToken)));
 
-    /// <summary>Returns the committed values of the given items. It neither waits for writers nor writes.</summary>
+    /// <summary>Returns the committed values of the given items. This method never waits for a writer and never writes.</summary>
     private async Task<ReadOnlyMemory<byte>?[]> ResolveAsync(IReadOnlyList<Item> found, CancellationToken cancellationToken)
     {
         var locks = found.Select(item => item.Lock).OfType<RowKey>().Distinct();
@@ -132,8 +135,9 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
                 return item.Value;
             }
 
-            // Without a record, the transaction has either aborted or been completed since the first read. A second read returns the same
-            // aborted lock, or an item that was written in the meantime with the value that was committed at that time.
+            // The record is gone, so the transaction either aborted or finished after the item was read. Read the item again. If the
+            // transaction aborted, the item still has its old value. If the item has been rewritten, its value was the committed one at the
+            // time of that write. Either value is correct.
             return records[id] is { } record ? ValueOf(item, record) : (await items.ReadAsync(item.Key, cancellationToken)).Value;
         }));
     }
@@ -147,7 +151,7 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         await Task.WhenAll(creating, reading);
         var (pending, found) = (await creating, await reading);
 
-        // LockAsync checks the conditions again. Checking early avoids locking the other rows in vain.
+        // LockAsync checks the conditions again. Checking early avoids locking the other rows for a commit that will fail.
         if (pending is null || found.Any(item => item.Lock is null && !Satisfies(item, conditions)))
         {
             return null;
@@ -164,7 +168,8 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         {
             if (item.Lock is { } holder)
             {
-                // Wound-wait: only the younger transaction waits, so two transactions never wait for each other.
+                // Wound-wait: a younger transaction waits for an older one, and an older transaction aborts a younger one. Two transactions
+                // therefore never wait for each other.
                 var decided = await DecideAsync(holder, polls: holder.CompareTo(id) < 0 ? MaxPolls : 0, cancellationToken);
                 await ReleaseAsync(item, TransactionRecord.Decode(decided), cancellationToken);
             }

@@ -12,7 +12,7 @@ internal sealed class SendOnceHandler(HttpMessageHandler inner) : DelegatingHand
         try
         {
             var response = await base.SendAsync(request, cancellationToken);
-            // The connection can also break in the body.
+            // Buffer the body here, because the connection can also break while the body is being read.
             await response.Content.LoadIntoBufferAsync(cancellationToken);
             return response;
         }

@@ -18,7 +18,7 @@ internal static class DynamoKeys
     public const string RowValue = "v";
     public const string Version = "n";
 
-    /// <summary>The head's attribute for <see cref="RowLayout.Id"/>.</summary>
+    /// <summary>The attribute of the store's head row that holds <see cref="RowLayout.Id"/>.</summary>
     public const string Layout = "l";
 
     /// <summary>The length to which oversized sort keys are truncated.</summary>
@@ -29,7 +29,7 @@ internal static class DynamoKeys
     private const int KindBytes = 1;
     private const int KindAndBucketBytes = KindBytes + sizeof(long);
 
-    /// <summary>The reserved key of the head.</summary>
+    /// <summary>The reserved key of the head row, which holds the store's ID and format.</summary>
     public static Dictionary<string, AttributeValue> Head { get; } = new() { [Partition] = Value([0]), [Sort] = Value([0]) };
 
     /// <summary>Returns the partition key without the layout prefix.</summary>

@@ -26,7 +26,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     private readonly DynamoTransactionTracker _transactions;
     private readonly DynamoClock _clock;
 
-    // Holds only rows whose transaction has finished. A commit on any other value must first read the row, which confirms its transaction.
+    // Caches a row only after the transaction that wrote it has finished. To commit on a value that is not cached, the writer must first
+    // read the row, and that read waits for the transaction.
     private readonly RowVersionCache _versions;
     private volatile RowLayout? _layout;
 
@@ -103,8 +104,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     /// <remarks>
-    /// The caller uses unchanged guards as proof that the rows it read earlier were consistent. A transaction can expose a row before its guard, so
-    /// first check that no transaction is still writing the guards.
+    /// The caller checks that the guard rows (optimistic locks) are unchanged, to prove that its earlier reads were consistent. DynamoDB
+    /// can expose a transaction's data before its write to the guard, so first check that no transaction is still writing the guards.
     /// </remarks>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadDurableAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
         => await _reader.AreIdleAsync(await GetLayoutAsync(cancellationToken), [.. keys.Where(key => (RowKind)key.Bytes[0] == RowKind.Guard)], cancellationToken)
@@ -122,7 +123,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
         void Collect(RowKey key, Item item)
         {
-            // A later query of the same scan can return a row again. Its newer transaction implies the older one.
+            // A later query of the same scan can return a row again. Keep the newer item: once its transaction has finished, so has the
+            // older one.
             if (RowKeys.IsVersioned(key))
             {
                 versioned[key] = item;
@@ -169,7 +171,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
             return false;
         }
 
-        // A lane is the best anchor: its next commit soon proves that this one has finished, and no other batch has to read its list of keys.
+        // One row of the transaction, the anchor, lists all the others (see DynamoStamp). Prefer this process's lane row, which every
+        // commit rewrites. The next commit then soon proves that this one has finished, and other processes rarely have to read the long
+        // list.
         var expected = commit.Conditions.ToDictionary(condition => condition.Key, condition => condition.Expected);
         var anchor = commit.Conditions.Select(condition => condition.Key).FirstOrDefault(key => (RowKind)key.Bytes[0] == RowKind.Lane, commit.Conditions[0].Key);
         var actions = new List<TransactWriteItem>(commit.Changes.Count);
@@ -213,7 +217,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
     private static VersionedValue VersionOf(Item item) => new(item[Value].B.ToArray(), DynamoKeys.NumberOf(item[DynamoKeys.Version]));
 
-    // A conflict on the first action is retried instead. It is usually with this writer's own earlier request, whose outcome is not yet readable.
+    // A TransactionConflict on the first action (the anchor row) does not count, so the request is retried. The usual cause is this
+    // writer's own earlier request, which DynamoDB is still applying.
     private static bool IsConflict(TransactionCanceledException cancelled)
         => cancelled.CancellationReasons is [{ Code: not "TransactionConflict" }, ..] reasons
             && reasons.Exists(reason => reason.Code is "ConditionalCheckFailed" or "TransactionConflict");
@@ -243,7 +248,7 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
         return items;
     }
 
-    /// <summary>Waits until all rows that were committed together with these versioned rows are visible.</summary>
+    /// <summary>Waits until the transactions that wrote the given rows are fully visible.</summary>
     private async ValueTask ConfirmAsync(RowLayout layout, List<(RowKey Key, Item Item)> versioned, CancellationToken cancellationToken)
     {
         if (versioned.Count > 0)

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// The attributes that link a versioned row to the transaction that wrote it. One versioned row of each transaction, its anchor, lists the other
-/// rows. The remaining versioned rows refer to the anchor, which keeps them small.
+/// The attributes that link a row to the transaction that wrote it. Only rows that commits can be conditional on have them. In each
+/// transaction, one such row is the anchor and lists all other rows. The rest only refer to the anchor, which keeps them small.
 /// </summary>
 /// <param name="Version">The number of times that this row has been written.</param>
 /// <param name="Anchor">The key of the anchor.</param>
@@ -20,7 +20,7 @@ internal sealed record DynamoStamp(long Version, RowKey Anchor, long AnchorVersi
     public static DynamoStamp FromItem(Dictionary<string, AttributeValue> item) => new(
         DynamoKeys.NumberOf(item[DynamoKeys.Version]), new RowKey(item[AnchorAttribute].B.ToArray()), DynamoKeys.NumberOf(item[AnchorVersionAttribute]), KeysOf(item));
 
-    /// <summary>Returns the rows that an item lists. Earlier releases stored this list in the head.</summary>
+    /// <summary>Returns the rows that an item lists. Earlier releases stored this list in the store's head row.</summary>
     public static RowKey[] KeysOf(Dictionary<string, AttributeValue> item)
         => item.TryGetValue(KeysAttribute, out var keys) ? [.. keys.BS.Select(key => new RowKey(key.ToArray()))] : [];
 

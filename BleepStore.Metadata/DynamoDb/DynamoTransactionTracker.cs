@@ -4,10 +4,13 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// Waits until the transactions that wrote versioned rows are fully visible. DynamoDB applies a transaction item by item, and Query and BatchGetItem
-/// are only read-committed, so they can return old rows after a new lane or guard has been read. Two facts prove that a transaction has finished:
-/// TransactGetItems succeeds on its rows, or its anchor (see <see cref="DynamoStamp"/>) has a later version. The second holds because a writer
-/// always confirms a row's transaction before replacing the row. Neither check can make a writer fail.
+/// Waits until the transaction that wrote a row is fully visible. DynamoDB applies a transaction item by item, and Query and BatchGetItem
+/// are only read-committed. They can therefore return old values for some rows of a transaction after returning a new value for another.
+/// <para>
+/// A transaction has finished if TransactGetItems succeeds on its rows. It has also finished if its anchor row (see
+/// <see cref="DynamoStamp"/>) has a later version, because a writer replaces a row only after that row's transaction has finished. Neither
+/// check can make a writer fail.
+/// </para>
 /// </summary>
 internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProvider time, TimeSpan timeout)
 {
@@ -25,7 +28,8 @@ internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProv
         => Task.WhenAll(rows.Values.GroupBy(stamp => stamp.Anchor).Select(
             stamps => ConfirmAsync(layout, stamps.Key, stamps.Max(stamp => stamp.AnchorVersion), rows.GetValueOrDefault(stamps.Key), cancellationToken)));
 
-    // Waits here instead of failing, because the caller's retry would read a busy lane's next transaction and might never catch up.
+    // Wait here instead of failing. If the caller retried, it would read a newer transaction of the same busy writer, and might never catch
+    // up.
     private async Task ConfirmAsync(RowLayout layout, RowKey anchor, long version, DynamoStamp? stamp, CancellationToken cancellationToken)
     {
         var attempt = _retries.Begin();
@@ -39,7 +43,8 @@ internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProv
             }
             else if (current < version && wasApplied)
             {
-                // No transaction was holding the anchor, so this version will never arrive. A table restored from a backup can contain part of a transaction.
+                // No transaction is writing the anchor, so it will never reach this version. This can happen after a restore, because a
+                // DynamoDB backup can contain part of a transaction.
                 break;
             }
             else if (await reader.AreIdleAsync(layout, current == version ? stamp!.Keys : [anchor], cancellationToken))

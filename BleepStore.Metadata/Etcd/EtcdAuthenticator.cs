@@ -10,7 +10,7 @@ internal sealed class EtcdAuthenticator(EtcdUser? user)
     private const string NeedsLeader = "hasleader";
     private const string Token = "token";
 
-    // Makes a member without a leader fail immediately instead of waiting for an election.
+    // Makes an etcd member without a leader fail immediately instead of waiting for an election.
     private static readonly Grpc.Core.Metadata WithLeader = new() { { NeedsLeader, "true" } };
 
     private readonly Lock _gate = new();

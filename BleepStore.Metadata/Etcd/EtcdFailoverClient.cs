@@ -71,8 +71,8 @@ internal sealed class EtcdFailoverClient : IDisposable
         => SendAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options), isCommit: false, cancellationToken);
 
     /// <summary>
-    /// Runs a transaction that writes <paramref name="head"/> (the key that every commit updates) if that key has the expected revision.
-    /// Returns the new revision, or null on a conflict.
+    /// Runs a transaction that is conditional on the revision of the key <paramref name="head"/> and also writes that key. Returns the new
+    /// revision, or null on a conflict.
     /// </summary>
     /// <exception cref="RowStoreException">The request failed.</exception>
     public async Task<long?> TryCommitAsync(TxnRequest request, ByteString head, long expectedRevision, CancellationToken cancellationToken)
@@ -84,8 +84,8 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
-            // etcd can apply the transaction that exceeds the quota and still report an error. Only an unchanged head proves that the
-            // transaction was not applied.
+            // etcd can apply the transaction that exceeds the quota and still report an error. Only an unchanged revision of the head key
+            // proves that the transaction was not applied.
             RangeResponse current;
             try
             {

@@ -23,7 +23,7 @@ internal static class EtcdFaults
         StatusCode.Unavailable when status.Detail.EndsWith("no leader", StringComparison.Ordinal) => RowStoreFault.Unavailable,
         StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled or StatusCode.Aborted
             => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
-        // Other members can serve the request while the learner catches up.
+        // The member is a learner (a non-voting member that is still catching up). Another member can serve the request.
         _ when status.Detail.Contains("learner", StringComparison.Ordinal) => RowStoreFault.Unavailable,
         _ => RowStoreFault.Rejected,
     };

@@ -35,7 +35,8 @@ internal sealed class EtcdRowReader(EtcdFailoverClient client, EtcdKeys names, E
     private async Task<IEnumerable<RangeResponse>> SendAsync(IEnumerable<RangeRequest> requests, CancellationToken cancellationToken)
         => (await Task.WhenAll(requests.Chunk(EtcdRowStore.DefaultOperations).Select(batch => SendBatchAsync(batch, cancellationToken)))).SelectMany(responses => responses);
 
-    // Requests that do not fit in one transaction read the revision that the first response reports.
+    // The requests may not fit in one transaction. Pin the remaining ones to the revision of the first response, so that all results are
+    // consistent.
     private async Task<IEnumerable<RangeResponse>> SendAtOneRevisionAsync(RangeRequest[] requests, CancellationToken cancellationToken)
     {
         var transaction = await TrySendTransactionAsync(requests.Take(EtcdRowStore.DefaultOperations), cancellationToken);

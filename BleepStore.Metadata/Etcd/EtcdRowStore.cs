@@ -12,12 +12,12 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
     public const int DefaultOperations = 128;
     private const int RaisedOperations = 4096;
 
-    // Large commands are split at this many rows so that they do not delay other writes. Each row takes about 50 µs to apply.
+    // Large commands are split at this many rows so that they do not delay other writes. etcd takes about 50 µs to apply each row.
     private const int RowsPerPart = 768;
     private const int DefaultBytes = 1_400_000;
     private const int RaisedBytes = 8 << 20;
 
-    // Room for the conditions, the key prefixes and the message framing.
+    // The bytes reserved for the conditions, the key prefixes and the message framing.
     private const int OverheadBytes = 1 << 20;
 
     private readonly EtcdFailoverClient _client;
@@ -72,7 +72,7 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public async ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken)
     {
-        // This read fails if etcd is unavailable, and otherwise selects a working member.
+        // Read first. The read fails if etcd is unavailable, and otherwise ensures that the client is using a working member.
         await ReadHeadAsync(cancellationToken);
         return await _client.FindTimeAsync(cancellationToken);
     }
@@ -135,8 +135,8 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
-            // etcd can apply the transaction that exceeds the quota and still report an error. A transaction writes every key that it compares,
-            // so a condition that still holds proves that it was not applied.
+            // etcd can apply the transaction that exceeds the quota and still report an error. Each transaction writes every key that it
+            // compares. If the first condition still holds, the transaction was not applied.
             if (await IsKnownToHoldAsync(request.Compare[0], cancellationToken))
             {
                 throw;
@@ -180,7 +180,8 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
                 await client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(probe, options), isCommit: false, cancellationToken);
                 return true;
             }
-            // A slow link can also fail the large probe. The default limits are always safe.
+            // On a slow network, the large probe can fail for reasons other than the limit. Fall back to the default limits, which are
+            // always safe.
             catch (RowStoreException e) when (valueBytes > 0 || e is { Fault: RowStoreFault.Full } or { InnerException: RpcException { Status.Detail: "etcdserver: too many operations in txn request" } })
             {
                 return false;

@@ -56,8 +56,8 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
         return new RowPage(rows, HasMore: false);
     }
 
-    // Returns how many bytes to remove from the prefix. Steps are small near both ends of the key, where each byte tends to multiply the
-    // range. Larger steps in between bound the requests for a long key.
+    // Returns how many bytes to remove from the prefix to widen the next request. Steps are small near the start and end of the key, where
+    // each byte tends to multiply the size of the range. Larger steps in between limit the number of requests for a long key.
     private static int Step(int requests, int remainingBytes) => Math.Max(1, Math.Min(requests - 3, remainingBytes / 5));
 
     /// <summary>Returns the first key after all keys that start with the first <paramref name="length"/> bytes of the key, but at most <paramref name="bound"/>.</summary>

@@ -14,9 +14,10 @@ using RowValue = BleepStore.Metadata.Firestore.Api.Value;
 namespace BleepStore.Metadata.Firestore;
 
 /// <summary>
-/// Stores rows as documents in one Firestore collection. Document ids are hashes of the row keys, which avoids hotspots in the id index. The key
-/// itself is an automatically indexed field that starts with the <see cref="RowLayout"/> prefix. The value has the same prefix, because Firestore
-/// also indexes it by default. Firestore cannot compare values in a commit, so conditions use the update time of the expected value.
+/// Stores rows as documents in one Firestore collection. Document ids are hashes of the row keys, which avoids hotspots in the id index.
+/// The key itself is an automatically indexed field that starts with the <see cref="RowLayout"/> prefix. The value field starts with the
+/// same prefix, because Firestore indexes that field too. Firestore cannot compare values in a commit, so a condition instead compares the
+/// time at which the expected value was written.
 /// </summary>
 internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
 {

@@ -15,7 +15,7 @@ internal sealed class LocalRowStore : IRowStore
     private const int RowsPerLine = 1000;
     private const long MinCompactionBytes = 64L << 20;
 
-    // Version 0 marks a line that leaves the head unchanged.
+    // Version 0 marks a line that does not change the head row (the store's ID and format).
     private static readonly HeadRow NoHead = new(0, ReadOnlyMemory<byte>.Empty);
 
     private readonly LockFile _lock;
@@ -201,7 +201,7 @@ internal sealed class LocalRowStore : IRowStore
         var file = MetadataFiles.CreatePrivate(path, FileShare.Read);
         try
         {
-            // Only the last line carries the head, which marks the file as complete.
+            // Write the head row only on the last line, where it marks the file as complete.
             var (head, rows) = (_state.Head, _state.Rows);
             for (var next = 0; next < rows.Count; next += RowsPerLine)
             {

@@ -117,8 +117,8 @@ internal static class LibpqParameters
     }
 
     /// <summary>
-    /// Returns null for a parameter that is safe to ignore. A security check that Npgsql lacks, such as sslcrl, is passed on so that Npgsql
-    /// rejects it.
+    /// Returns null for a parameter that is safe to ignore. An unsupported security parameter, such as sslcrl, is passed through so that
+    /// Npgsql rejects it.
     /// </summary>
     private static (string Keyword, object Value)? Translate(string name, string value) => name switch
     {

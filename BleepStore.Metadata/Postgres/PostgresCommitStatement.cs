@@ -9,9 +9,9 @@ namespace BleepStore.Metadata.Postgres;
 
 /// <summary>Builds the one statement that checks a commit's conditions and applies its changes. The statement returns whether the conditions held.</summary>
 /// <remarks>
-/// The statement first locks the versioned rows that exist, then inserts those that must not exist, and then writes all other rows. The first two
-/// steps run in key order, so commits cannot deadlock. An absent row cannot be locked: if two transactions create the same row at the same time,
-/// the later one fails with a unique violation. No other conflict raises an error.
+/// The statement first locks the rows that the conditions expect to exist, then inserts the rows that they expect to be absent, and then
+/// writes all other rows. The first two steps run in key order, so commits cannot deadlock. An absent row cannot be locked: if two
+/// transactions create the same row at the same time, the later one fails with a unique violation. No other conflict raises an error.
 /// </remarks>
 internal static class PostgresCommitStatement
 {
@@ -23,7 +23,7 @@ internal static class PostgresCommitStatement
         var puts = commit.Changes.Where(change => change.Value.Value is not null && !absent.Contains(change.Key)).ToArray();
         var deletes = commit.Changes.Where(change => change.Value.Value is null).ToArray();
 
-        // Unused parts are left out, because PostgreSQL initializes every part on every execution.
+        // Omit unused WITH clauses, because PostgreSQL initializes every clause on every execution.
         var command = new NpgsqlBatchCommand();
         var sql = new StringBuilder("WITH conditions AS MATERIALIZED (SELECT true");
         var insertedKeys = inserts.Length > 0 ? Keys(inserts) : null;
@@ -57,7 +57,8 @@ internal static class PostgresCommitStatement
             sql.Append(CultureInfo.InvariantCulture, $", deleted AS (DELETE FROM {table} WHERE key = ANY({Keys(deletes)}) AND {Hold})");
         }
 
-        // PostgreSQL runs the parts that the final query reads before the other parts.
+        // PostgreSQL first runs the WITH clauses that the final SELECT reads. Selecting from "inserted" makes those inserts precede the
+        // other writes.
         command.CommandText = sql.Append(insertedKeys is null ? " SELECT hold FROM conditions" : " SELECT count(*) > 0 FROM inserted").ToString();
         return command;
 

@@ -3,7 +3,10 @@ using Npgsql;
 
 namespace BleepStore.Metadata.Postgres;
 
-/// <summary>Creates the schema and tables that are missing. PostgreSQL requires the CREATE privilege even for IF NOT EXISTS, so each is looked up first.</summary>
+/// <summary>
+/// Creates the schema and tables that are missing. PostgreSQL requires the CREATE privilege even for IF NOT EXISTS, so this class first
+/// checks what exists.
+/// </summary>
 internal static class PostgresSchema
 {
     private static readonly (string Name, string Columns, string[] Privileges)[] Tables =

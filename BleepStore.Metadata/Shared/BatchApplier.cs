@@ -12,16 +12,16 @@ internal sealed class AppliedBatch
 {
     public List<AppliedCommand> Commands { get; } = [];
 
-    /// <summary>The guards of the applied commands.</summary>
+    /// <summary>The guard rows (optimistic locks) that the applied commands use.</summary>
     public HashSet<RowKey> Guards { get; } = [];
 
-    /// <summary>The contended guards for which deferred commands are waiting.</summary>
+    /// <summary>The guards that deferred commands are waiting for because other processes also use them.</summary>
     public HashSet<RowKey> WantedGuards { get; } = [];
 
-    /// <summary>The buckets that deferred commands need closed.</summary>
+    /// <summary>The buckets that must be closed to other writers before the deferred commands can run.</summary>
     public HashSet<long> WantedBuckets { get; } = [];
 
-    /// <summary>True if a command was left for a later batch because of another process.</summary>
+    /// <summary>True if a command was left for a later batch because it must wait for another process.</summary>
     public bool HasDeferred { get; set; }
 }
 
@@ -32,7 +32,7 @@ internal sealed class AppliedBatch
 /// </summary>
 internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer rows, CommandScope scope, SharedTransaction transaction, GuardArbiter arbiter, BucketCloser closer)
 {
-    // The lane, the control row and the change log row of a copier.
+    // Leaves space for the bookkeeping rows of a commit: this process's lane row, the control row and a change log row for RowCopier.
     private const int ReservedRows = 3;
     private const int BytesPerGuard = 64;
 
@@ -100,12 +100,13 @@ internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer row
     {
         if (scope.IsBlocked)
         {
-            // Closing a bucket needs the control row, so a reservation of that row gives this command its turn before the next closure.
+            // Another process has closed a bucket that this command uses. Closing a bucket is a write to the control row, so reserving that
+            // row lets this command run before the bucket is closed again.
             batch.WantedGuards.Add(Guards.Control);
             return true;
         }
 
-        // A command that changes nothing, such as the deletion of a bucket that is not empty, is not worth stopping other writers for.
+        // Close a bucket to other writers only if the command changes something. A rejected DeleteBucket, for example, does not.
         var exclusive = transaction.HasCommandChanged && scope.ExclusiveBuckets.Count > 0 ? scope.ExclusiveBuckets.Where(bucket => !transaction.HasCreated(bucket)).ToList() : [];
         var isContended = arbiter.MustYield(scope.Guards, batch.WantedGuards);
         var isClosed = exclusive.Count == 0 || exclusive.TrueForAll(closer.Closed.Contains);

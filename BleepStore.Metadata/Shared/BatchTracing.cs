@@ -16,7 +16,7 @@ internal static class BatchTracing
 
     private static Activity? Start(string name, int size, IEnumerable<Activity?> callers)
     {
-        // The worker may have inherited the span of a request that is not in this batch.
+        // Clear the current span, which the worker may have inherited from a request that is not in this batch.
         Activity.Current = null;
         var traced = callers.OfType<Activity>().Where(caller => caller.Recorded).Take(1 + MaxLinks).ToList();
         return traced.Count == 0

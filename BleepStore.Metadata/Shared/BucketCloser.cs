@@ -1,12 +1,15 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Manages the <see cref="Closure"/> marks in the control row. Object commands read a bucket's settings without a guard. To change the settings, a
-/// member marks the bucket as closed, runs a barrier, and then commits the change together with the removal of the mark. Not thread-safe.
+/// Closes buckets to other writing processes while this process changes their settings. This is necessary because object commands read
+/// bucket settings without a lock. The process first adds a mark (a <see cref="Closure"/>) to the control row. It then runs a barrier,
+/// which waits until the other processes have no earlier commits in flight. Finally, it commits the change and removes the mark in one
+/// transaction. Not thread-safe.
 /// </summary>
 internal sealed class BucketCloser(LaneView view, TimeProvider timers)
 {
-    // A barrier can make every other lane repeat a batch, so a client that keeps changing a bucket must leave them time.
+    // A barrier can force every other process to repeat a batch. Pause for this multiple of the last barrier's duration before closing a
+    // bucket again, so that frequent bucket changes do not starve other writers.
     private const int PauseFactor = 4;
 
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(5);
@@ -16,15 +19,17 @@ internal sealed class BucketCloser(LaneView view, TimeProvider timers)
     private long _fenced;
     private (long Started, TimeSpan Duration) _last;
 
-    /// <summary>True if this process has a mark for which it has not run a barrier.</summary>
+    /// <summary>True if this process has added a mark but has not yet run the barrier for it.</summary>
     public bool NeedsBarrier => Own is { } own && own.Id != _fenced;
 
-    /// <summary>The buckets that no other member can be writing to, as long as the control row stays the same.</summary>
+    /// <summary>
+    /// The buckets that this process has closed. No other process can write to them while the control row stays the same.
+    /// </summary>
     public IReadOnlyCollection<long> Closed => Own is { } own && own.Id == _fenced ? own.Buckets : [];
 
     private Closure? Own => view.Control.Value.FindClosure(view.Owner);
 
-    /// <summary>Runs a barrier for this process's mark, and returns the state after it.</summary>
+    /// <summary>Runs the barrier for this process's mark, and returns the store's state after the barrier.</summary>
     public async ValueTask<StoreState> FenceAsync(LaneCoordinator lanes, CancellationToken cancellationToken)
     {
         var (id, started) = (Own!.Id, timers.GetTimestamp());
@@ -34,7 +39,7 @@ internal sealed class BucketCloser(LaneView view, TimeProvider timers)
     }
 
     /// <summary>Removes abandoned marks, and adds, keeps or removes this process's mark.</summary>
-    /// <param name="wanted">The buckets that deferred commands need closed.</param>
+    /// <param name="wanted">The buckets that must be closed before the deferred commands can run.</param>
     public ControlRow Update(ControlRow control, IReadOnlyCollection<long> wanted)
     {
         if (control.Closures.IsEmpty && wanted.Count == 0)

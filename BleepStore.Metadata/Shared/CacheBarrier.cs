@@ -20,7 +20,7 @@ internal sealed class CacheBarrier(long writerId, TimeSpan cacheTtl, TimeProvide
     private long? _changedAt;
     private bool _hasPeers;
 
-    /// <summary>Records a control row that is known to be committed.</summary>
+    /// <summary>Notes whether other servers are running and whether a cached row has changed. Pass only a committed control row.</summary>
     public void Observe(ControlRow control)
     {
         _hasPeers = control.Members.Any(member => member.Owner != writerId && member.Boot != 0);

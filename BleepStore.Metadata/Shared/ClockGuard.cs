@@ -4,8 +4,8 @@ namespace BleepStore.Metadata.Shared;
 
 /// <summary>
 /// Keeps one wrong clock from deleting data early. When this server and the reference clock (the database's or the cluster's) disagree,
-/// whichever time keeps the data longer is used. A reading of the reference clock is extrapolated with the monotonic clock, so a jump of
-/// the local clock is detected without a request.
+/// whichever time keeps the data longer is used. The last reading of the reference clock is advanced with the monotonic clock, so a jump in
+/// this server's time is detected without a database request.
 /// </summary>
 internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, TimeSpan retryTimeout)
 {
@@ -44,7 +44,8 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
             var bounds = await CheckAsync(command.Time, cancellationToken);
             corrected = bounds.Earliest;
 
-            // A delete marker starts the expiration period of the version that it hides, so the marker gets the later time.
+            // A delete marker starts the expiration period of the version that it hides. Use the later time so that the version does not
+            // expire early.
             command = command switch
             {
                 DeleteObjects delete => (MetadataCommand<TResult>)(object)(delete with { MarkerTime = bounds.Latest }),
@@ -54,8 +55,8 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         }
         else if (command is PutObject or EnqueueWrite or CreateUpload or PutPart or CompleteUpload or DeleteObjects)
         {
-            // A write that only starts a period proceeds even if the reference clock is unreachable.
-            // Such a write does not query that clock while the two clocks agree.
+            // These writes can start a retention or expiration period but never end one, so they proceed even if the reference clock is
+            // unreachable. They do not query the reference clock again while the two clocks agree.
             if (IsRefreshDue(command.Time, TimeSpan.MaxValue))
             {
                 await RefreshAsync().WaitAsync(cancellationToken);
@@ -107,7 +108,7 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         }
         catch (RowStoreException)
         {
-            // The previous reading remains a lower bound of the reference time.
+            // Keep the previous reading. The reference clock cannot be earlier than that reading.
         }
     }
 

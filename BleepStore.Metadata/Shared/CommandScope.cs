@@ -1,8 +1,9 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Records what the current command must be isolated from. <see cref="SharedTransaction"/> reports every access here, so commands need not declare
-/// their keys. A sole member needs no isolation, and nothing is recorded for it.
+/// Collects what isolates the current command from other processes: the guard rows (optimistic locks) that it uses and the buckets that it
+/// needs exclusively. <see cref="SharedTransaction"/> reports every access here, so commands need not declare their keys. Nothing is
+/// collected while this process is the only writer.
 /// </summary>
 internal sealed class CommandScope(LaneView view, RowLoader loader)
 {
@@ -14,7 +15,7 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
     /// <summary>The guards that cover what the command read or wrote.</summary>
     public IReadOnlySet<RowKey> Guards => _guards;
 
-    /// <summary>The buckets that must be closed to other members before the command can change anything.</summary>
+    /// <summary>The buckets that must be closed to other processes before the command can change anything.</summary>
     public IReadOnlySet<long> ExclusiveBuckets => _exclusive;
 
     /// <summary>True if the command must wait because another process has closed a bucket that it uses, or the whole store.</summary>
@@ -35,7 +36,7 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
         }
     }
 
-    /// <summary>Uses the guard that a row hashes to, and returns the row's key.</summary>
+    /// <summary>Adds the guard that a row hashes to, and returns the row's key unchanged.</summary>
     public RowKey Cover(RowKey row)
     {
         if (!IsAlone)
@@ -46,7 +47,7 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
         return row;
     }
 
-    /// <summary>Covers the object, versions and uploads of a key.</summary>
+    /// <summary>Adds the guard that protects the current object, versions and uploads of a key.</summary>
     public void UseKey(long bucketId, string key)
     {
         if (!IsAlone)
@@ -56,10 +57,13 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
         }
     }
 
-    /// <summary>Covers the parts, manifest and completion record of an upload.</summary>
+    /// <summary>Adds the guard that protects the parts, manifest and completion record of an upload.</summary>
     public void UseUpload(string uploadId) => Cover(RowKeys.CompletedUpload(uploadId));
 
-    /// <summary>Records that the command relies on a bucket's settings, which only change while the bucket is closed.</summary>
+    /// <summary>
+    /// Records that the command relies on a bucket's settings. The command must wait if another process has closed the bucket to change
+    /// them.
+    /// </summary>
     public void UseBucket(long bucketId)
     {
         foreach (var closure in view.Control.Value.Closures)

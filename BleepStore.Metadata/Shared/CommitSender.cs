@@ -1,6 +1,9 @@
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Sends a lane's commit and determines its outcome, even if responses are lost or requests arrive late.</summary>
+/// <summary>
+/// Sends one of this process's commits and determines its outcome, even if responses are lost or requests arrive late. Each commit writes
+/// its batch number to the process's <see cref="LaneRow"/>, so that row shows whether the commit was applied.
+/// </summary>
 internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinator lanes, TimeProvider timers)
 {
     /// <summary>Returns false only if the commit has not been applied and never will be.</summary>
@@ -44,7 +47,8 @@ internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinat
                 return lane.Value.Batch == batch;
             }
 
-            // The earlier request may still be in progress. It cannot succeed once the lane has changed.
+            // The earlier request may still be in progress. It is conditional on the lane row, so rewriting that row stops it from
+            // succeeding later.
             await lanes.RewriteAsync(view.Number, lane, sequence: 0, cancellationToken);
         }
     }

@@ -3,14 +3,16 @@ using BleepStore.Metadata.RecordEncoding;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>A process that owns a lane.</summary>
+/// <summary>A process that is allowed to commit to the store. Each member owns one <see cref="LaneRow"/>.</summary>
 /// <param name="Owner">A random ID that the process generates when it opens the store.</param>
 /// <param name="Boot">The number assigned to the server at startup, or 0 for a command-line tool.</param>
 internal sealed record LaneMember(int Lane, long Owner, uint Boot);
 
-/// <summary>A mark that makes all other processes hold back their commands on some buckets.</summary>
+/// <summary>
+/// A mark in the control row that closes buckets: other processes defer their commands on those buckets until the mark is removed.
+/// </summary>
 /// <param name="Id">The version of the control row that introduced the mark.</param>
-/// <param name="Buckets">The bucket IDs, or empty to hold back every command.</param>
+/// <param name="Buckets">The IDs of the closed buckets. An empty list closes the whole store.</param>
 internal sealed record Closure(long Id, long Owner, ImmutableArray<long> Buckets);
 
 /// <summary>The registration of an active <see cref="RowCopier"/>.</summary>
@@ -24,8 +26,8 @@ internal sealed record Copier(long Id, DateTimeOffset SeenAt)
 }
 
 /// <summary>
-/// Store-wide state that every batch reads but object writes never change. The row is also the guard of all buckets, accounts, credentials and
-/// identities.
+/// The single row of store-wide state, which every batch reads but object writes never change. It also serves as the guard (optimistic
+/// lock) for all buckets, accounts, credentials and identities.
 /// </summary>
 internal sealed record ControlRow
 {
@@ -42,10 +44,10 @@ internal sealed record ControlRow
     /// <summary>Changes whenever a bucket, account, credential or identity is updated or deleted. See <see cref="CacheBarrier"/>.</summary>
     public long CacheGeneration { get; init; }
 
-    /// <summary>The number of lanes, including those without an owner.</summary>
+    /// <summary>The number of <see cref="LaneRow"/> rows, including those that no process currently owns.</summary>
     public int LaneCount { get; init; } = 1;
 
-    /// <summary>How often a process has become a member.</summary>
+    /// <summary>The total number of times that a process has been added to <see cref="Members"/>.</summary>
     public long Joins { get; init; }
 
     /// <summary>The processes that are allowed to commit.</summary>

@@ -15,7 +15,7 @@ internal sealed class CopiedRows : IRowReader
         _rows = new RowQueries(_database);
     }
 
-    /// <summary>The head, which identifies the store.</summary>
+    /// <summary>The head row, which holds the store's ID and format.</summary>
     public HeadRow? Head { get; set; }
 
     public bool HasAtomicReads => true;

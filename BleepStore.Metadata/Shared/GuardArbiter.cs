@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Prevents starvation when several members write the same key. After repeated conflicts, a lane sets the contended commands aside and publishes a
-/// <see cref="Reservation"/> in its own row, which needs no contended write. Lanes then take turns in ticket order. Reservations affect only
+/// Prevents starvation when several processes write the same key. After repeated conflicts on a guard (the key's optimistic lock), a
+/// process defers the affected commands and publishes a <see cref="Reservation"/>. The reservation goes in the process's own
+/// <see cref="LaneRow"/>, so writing it does not compete for the guard. Processes then take turns in ticket order. Reservations affect only
 /// fairness: correctness depends on the guards alone. Not thread-safe.
 /// </summary>
 internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider timers)
@@ -25,12 +26,12 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     private long? _contendedAt;
 
     /// <summary>
-    /// True if the next commit should publish a reservation and contain no command. Barriers and watermark updates of other members can otherwise
-    /// keep canceling a slow batch.
+    /// True if the next commit should only publish a reservation, without any commands. Other processes rewrite lane rows that look idle,
+    /// which cancels the commit in flight. Without a reservation, a slow batch could be canceled every time.
     /// </summary>
     public bool MustAnnounce => _conflicts > ConflictsBeforeReserving && view.Own.Value.Reservation is null;
 
-    /// <summary>Makes a batch read the other lanes if there has been contention recently.</summary>
+    /// <summary>Makes the batch read the other processes' reservations if there has been contention recently.</summary>
     public void BeginBatch()
     {
         if (_contendedAt is { } contendedAt && timers.GetElapsedTime(contendedAt) < ContentionMemory)
@@ -39,7 +40,7 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
         }
     }
 
-    /// <summary>Finds the reservations that take precedence over this lane.</summary>
+    /// <summary>Finds the reservations that are ahead of this process in the queue.</summary>
     public void BeginPass()
     {
         var ticket = view.Own.Value.Reservation?.Ticket ?? long.MaxValue;
@@ -59,7 +60,10 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
         return true;
     }
 
-    /// <summary>Returns the reservation to publish. A lane keeps its ticket only while it still waits for one of the same guards.</summary>
+    /// <summary>
+    /// Returns the reservation to publish. This process keeps its place in the queue only while it is still waiting for a guard that it has
+    /// already reserved.
+    /// </summary>
     public Reservation? Reserve(HashSet<RowKey> wanted, long newTicket)
     {
         var current = view.Own.Value.Reservation;
@@ -70,7 +74,7 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
 
         ImmutableArray<RowKey> guards = [.. wanted.Order().Take(MaxReservedGuards)];
 
-        // Repeated conflicts despite a reservation mean that its lease was too short. Only a new ticket starts a new lease.
+        // If conflicts continue despite a reservation, its lease was too short. Take a new ticket, which starts a new lease.
         return current is null || _conflicts >= ConflictsBeforeReserving || !wanted.Overlaps(current.Guards) ? new Reservation(newTicket, guards, _lease)
             : guards.SequenceEqual(current.Guards) ? current
             : current with { Guards = guards };
@@ -89,8 +93,8 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     private bool IsLost(RowKey guard)
         => _conflicts >= ConflictsBeforeReserving && _expected.TryGetValue(guard, out var expected) && !RowCommitBuilder.AreEqual(expected, loader.FindGuard(guard));
 
-    // A lease starts when its reservation is first in line for the guard. A stopped process therefore delays the others only once.
-    // A lane that has closed a bucket does not wait for the control row, because the other lanes are waiting for that bucket.
+    // A lease is timed from when its reservation becomes first in line for the guard, so a stopped process delays the others only once. A
+    // process that has closed a bucket ignores reservations of the control row, because their owners are waiting for that bucket to reopen.
     private bool IsReserved(RowKey guard)
         => !(guard.Equals(Guards.Control) && view.Control.Value.FindClosure(view.Owner) is not null)
             && _ahead.Exists(peer => peer.Reservation.Guards.Contains(guard) && _waiting.Observe(peer.Lane, peer.Reservation.Ticket) < peer.Reservation.Lease);

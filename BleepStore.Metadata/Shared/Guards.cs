@@ -1,31 +1,34 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Maps data to guards. A guard is a small row that acts as an optimistic lock: a command reads the guard before the data that it covers, and the
-/// commit rewrites the guard on the condition that it has not changed. The row holds the sequence number and order of that commit, so the next
-/// writer continues above both even if its clock is behind.
+/// Maps data to guards. A guard is a small row that acts as an optimistic lock. A command reads the guard before it reads the protected
+/// data, and the commit rewrites the guard on the condition that it has not changed. The guard stores that commit's sequence number and
+/// version order (the number that sorts object versions). The next writer uses higher values for both, even if its clock is behind.
 /// </summary>
 internal static class Guards
 {
     private const int HashBits = 20;
     private const int FirstFixed = 1 << HashBits;
 
-    /// <summary>The <see cref="ControlRow"/>, which covers buckets, accounts, credentials and identities.</summary>
+    /// <summary>The <see cref="ControlRow"/>, which protects buckets, accounts, credentials and identities.</summary>
     public static RowKey Control { get; } = RowKeys.Control();
 
-    /// <summary>Covers the deletion of garbage rows and blob owner rows.</summary>
+    /// <summary>Protects the deletion of garbage queue entries and of the rows that record which object uses a blob.</summary>
     public static RowKey Collector { get; } = RowKeys.Guard(FirstFixed);
 
-    /// <summary>Covers existing events and dead letters. Adding an event needs no guard, because its key is unique.</summary>
+    /// <summary>Protects existing events and dead letters. Adding an event needs no guard, because its key is unique.</summary>
     public static RowKey Outbox { get; } = RowKeys.Guard(FirstFixed + 1);
 
-    /// <summary>Covers boot numbers, the list of servers and the choice of the maintenance leader.</summary>
+    /// <summary>Protects the list of servers, the numbering of server starts and the choice of the maintenance leader.</summary>
     public static RowKey Servers { get; } = RowKeys.Guard(FirstFixed + 2);
 
     /// <summary>Used only by <see cref="RowCopier"/>, to delete its change log.</summary>
     public static RowKey ChangeLog { get; } = RowKeys.Guard(FirstFixed + 3);
 
-    /// <summary>Returns the guard of a row and of the rows that belong to it. The mapping is part of the stored format.</summary>
+    /// <summary>
+    /// Returns the guard that a row hashes to. Related rows, such as an object's versions, use the same guard. The mapping is part of the
+    /// stored format.
+    /// </summary>
     public static RowKey Of(long seed, RowKey row) => RowKeys.Guard((int)((ulong)Hash(seed, row.Bytes) >> (64 - HashBits)));
 
     /// <summary>FNV-1a, followed by a multiplication that spreads the last bytes over the high bits.</summary>

@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Creates the head of a new store, or migrates it from format 1. The migration is a single conditional write, so a crash cannot interrupt it. It
-/// also fences servers of earlier releases: their commits expect the old head, and they reject the new one.
+/// Creates the head row, which holds a store's ID and format, or migrates it from format 1. The migration is a single conditional write, so
+/// a crash cannot leave it half done. The write also locks out servers of earlier releases: their commits are conditional on the old head,
+/// and they cannot open the new one.
 /// </summary>
 internal static class HeadMigration
 {
@@ -14,7 +15,7 @@ internal static class HeadMigration
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MessageInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>Returns once the store has the current format. A read-only process uses either format as it is.</summary>
+    /// <summary>Returns once the store has the current format. A read-only process accepts either format and does not migrate.</summary>
     public static async ValueTask RunAsync(IRowStore store, RowStoreRetryPolicy retries, SharedStoreOptions options, CancellationToken cancellationToken)
     {
         var silence = new StallTimer(options.Timers);
@@ -36,7 +37,7 @@ internal static class HeadMigration
             var running = store.IsExclusive ? [] : head.LegacyServers.RemoveAll(server => options.Time.GetUtcNow() - server.SeenAt > ClockTolerance);
             if (running.IsEmpty || silence.Observe(slot: 0, running.Sum(server => server.Batch)) >= SilenceBeforeMigrating)
             {
-                // If another process wins, the next round finds its head.
+                // If another process writes the head first, the next iteration reads that head.
                 var next = (head with { Format = SharedHead.CurrentFormat }).Encode();
                 if (await retries.ReadAsync(token => store.TryReplaceHeadAsync(row?.Version ?? 0, next, token), cancellationToken))
                 {

@@ -3,14 +3,16 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// The operations that involve all lanes: tracking the watermark, advancing it past idle lanes, and barriers. The methods do not retry failed
-/// requests. Thread-safe.
+/// Implements the operations that involve every writing process's <see cref="LaneRow"/>: barriers and the watermark. The watermark is the
+/// sequence number up to which all commands have committed. A barrier waits until other processes have no earlier commits in flight. The
+/// methods do not retry failed requests. Thread-safe.
 /// </summary>
 /// <param name="rows">The rows to read.</param>
 /// <param name="store">The database in which to rewrite lanes, or null if this process is read-only.</param>
 internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimeProvider timers)
 {
-    // A busy lane commits within a few round trips. Rewriting it would only make it repeat its batch.
+    // A lane counts as idle if it has not changed for this many round trips. A busy process commits sooner, and rewriting its lane would
+    // only make it repeat its batch.
     private const int IdleRoundTrips = 10;
 
     private static readonly TimeSpan MinIdleTime = TimeSpan.FromMilliseconds(50);
@@ -24,7 +26,7 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     /// <summary>The highest <see cref="StoreState.Watermark"/> that this process knows.</summary>
     public long Watermark => Volatile.Read(ref _watermark);
 
-    /// <summary>Records a watermark that a database failover cannot undo.</summary>
+    /// <summary>Raises <see cref="Watermark"/>. Pass only a value that a database failover cannot undo.</summary>
     public void Publish(long watermark)
     {
         for (var seen = Watermark; seen < watermark; seen = Watermark)
@@ -50,8 +52,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     }
 
     /// <summary>
-    /// Reads the state when the store opens. A store must serve reads while PostgreSQL's synchronous standby is unavailable, so if durability
-    /// cannot be confirmed, <see cref="Watermark"/> stays at 0 until a later request confirms it.
+    /// Reads the state when the store opens. If durability cannot be confirmed, <see cref="Watermark"/> stays at 0 until a later request
+    /// confirms it. This lets the store serve reads while PostgreSQL's synchronous standby is unavailable.
     /// </summary>
     public async ValueTask<StoreState> ReadInitialAsync(RowStoreRetryPolicy retries, CancellationToken cancellationToken)
     {
@@ -66,10 +68,10 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     }
 
     /// <summary>
-    /// Tries to bring the watermark up to a sequence number, and returns the watermark. Busy lanes reach the number through their own
-    /// commits. This method writes the number to idle lanes.
+    /// Tries to raise the watermark to a sequence number, and returns the resulting watermark. Every lane in use must reach that number.
+    /// Busy lanes reach it through their own commits, and this method writes it to idle lanes.
     /// </summary>
-    /// <param name="target">The sequence number, or null for that of the latest committed command.</param>
+    /// <param name="target">The sequence number to reach, or null to use the number of the latest committed command.</param>
     public async ValueTask<long> AdvanceAsync(long? target, CancellationToken cancellationToken)
     {
         for (var started = timers.GetTimestamp(); target is null || Watermark < target;)
@@ -91,8 +93,9 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     }
 
     /// <summary>
-    /// Waits until every commit that other members prepared before this call has either succeeded or can no longer succeed. Each batch reads the
-    /// control row, so all later commits respect what that row contained before the call. Returns the state after the barrier.
+    /// Waits until every commit that other processes prepared before this call has either succeeded or can no longer succeed. Each batch
+    /// reads the control row, so every later commit sees the changes that were made to that row before this call. Returns the state after
+    /// the barrier.
     /// </summary>
     public async ValueTask<StoreState> BarrierAsync(long self, CancellationToken cancellationToken)
     {
@@ -101,7 +104,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
         var roundTrip = timers.GetElapsedTime(reading);
         var state = first;
 
-        // A commit is conditional on its lane, so any new version of the lane is enough. It does not matter who wrote that version.
+        // A commit is conditional on its lane row. Once that row has a new version, no matter who wrote it, an earlier commit can no longer
+        // succeed.
         while (await RewriteIdleAsync(state, IsUnchanged, sequence: 0, idleTime: TimeSpan.Zero, roundTrip, cancellationToken))
         {
             state = await ReadAsync(cancellationToken);
@@ -127,7 +131,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     private async ValueTask<bool> RewriteIdleAsync(
         StoreState state, Func<LaneMember, bool> select, long sequence, TimeSpan idleTime, TimeSpan roundTrip, CancellationToken cancellationToken)
     {
-        // A lane with a reservation has already failed to commit several times, so wait for the length of its lease before rewriting it.
+        // A process with a reservation has already failed to commit several times. Give it the reservation's full lease before rewriting
+        // its lane.
         var lanes = state.Control.Value.Members.Where(select).Select(member => (Number: member.Lane, Row: state.Lanes[member.Lane])).ToList();
         var idle = lanes.FindAll(lane => _unchanged.Observe(lane.Number, lane.Row.Value.Version) >= Max(idleTime, LeaseOf(lane.Row.Value)));
         if (idle.Count > 0)
@@ -141,7 +146,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
         return lanes.Count > 0;
 
-        // A lane that has reserved the control row is usually waiting for the closure that this barrier belongs to.
+        // During a barrier (idleTime is zero), ignore a reservation of the control row. Its owner is usually waiting for the bucket that
+        // the caller has closed, and cannot commit anyway.
         TimeSpan LeaseOf(LaneRow lane) => lane.Reservation is { } reservation && !(idleTime == TimeSpan.Zero && reservation.Guards.Contains(Guards.Control)) ? reservation.Lease : default;
     }
 }

@@ -2,19 +2,24 @@ using BleepStore.Metadata.RecordEncoding;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Acquires and releases this process's lane, and frees the lanes of command-line tools that ended abruptly. Not thread-safe.</summary>
+/// <summary>
+/// Acquires and releases this process's <see cref="LaneRow"/>, which it needs in order to commit. Also frees the lanes of command-line
+/// tools that ended abruptly. Not thread-safe.
+/// </summary>
 internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordinator lanes, TimeProvider timers)
 {
     private const int LeaveAttempts = 5;
 
-    // Servers are evicted by heartbeat instead. A tool that was only idle joins again with its next command.
+    // Applies only to command-line tools; a server is evicted when its heartbeats stop. A tool that is still running joins again with its
+    // next command.
     private static readonly TimeSpan IdleToolTimeout = TimeSpan.FromSeconds(30);
 
     private readonly StallTimer _idle = new(timers);
 
     /// <summary>
-    /// Takes the lowest free lane and runs a barrier. Afterward, all members use guards, and every watermark that was computed without this lane is
-    /// at most the sequence number of a lane in the view.
+    /// Takes the lowest free lane, and then waits until other processes have no earlier commits in flight. From then on, every process
+    /// knows that it is not the only writer and uses optimistic locks. The view is also refreshed, so this process's sequence numbers start
+    /// above any that the others already consider complete.
     /// </summary>
     public async ValueTask JoinAsync(CancellationToken cancellationToken)
     {
@@ -29,7 +34,7 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
         view.Reset(await lanes.BarrierAsync(view.Owner, cancellationToken));
     }
 
-    /// <summary>Frees the lane. If that fails, another member frees it later.</summary>
+    /// <summary>Frees the lane. If that fails, another process frees it later.</summary>
     public async ValueTask LeaveAsync(CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < LeaveAttempts; attempt++)
@@ -60,7 +65,7 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
 
     private RowCommit CreateJoin(StoreState state)
     {
-        // In an exclusive store, any member is left over from a process that has ended.
+        // No other process can use an exclusive store, so any listed member has already exited.
         var control = store.IsExclusive ? state.Control.Value with { Members = [], Closures = [], Copier = null } : state.Control.Value;
         var number = Enumerable.Range(0, control.LaneCount + 1).First(lane => !control.Members.Any(member => member.Lane == lane));
         if (number == LaneRow.MaxLanes)

@@ -3,14 +3,15 @@ using BleepStore.Metadata.RecordEncoding;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>A lane's request that other lanes leave some guards alone until it has committed.</summary>
+/// <summary>A process's request that other processes avoid certain guards (optimistic locks) until it has committed.</summary>
 /// <param name="Ticket">The position in the queue. The lowest ticket goes first.</param>
-/// <param name="Lease">How long the others wait for the lane.</param>
+/// <param name="Lease">How long the other processes wait for that commit.</param>
 internal sealed record Reservation(long Ticket, ImmutableArray<RowKey> Guards, TimeSpan Lease);
 
 /// <summary>
-/// The row of one writing process. Every commit of that process is conditional on this row, so another process can cancel a commit in flight by
-/// rewriting the row. A lane keeps its numbers when its owner leaves, and the next owner continues from them.
+/// A lane: the row that records the commits of one writing process, its owner. Every commit of that process is conditional on this row, so
+/// another process can cancel a commit in flight by rewriting the row. The counters remain when the owner leaves, and the next owner
+/// continues from them.
 /// </summary>
 internal sealed record LaneRow
 {
@@ -23,7 +24,10 @@ internal sealed record LaneRow
     /// <summary>The ID of the latest owner.</summary>
     public long Owner { get; init; }
 
-    /// <summary>Increases only with the owner's commits, so it shows whether a commit whose response was lost succeeded.</summary>
+    /// <summary>
+    /// The number of the owner's latest commit. Only the owner increases it, so it shows whether a commit succeeded even if the response
+    /// was lost.
+    /// </summary>
     public long Batch { get; init; }
 
     /// <summary>Every later command of this lane has a higher sequence number.</summary>
@@ -42,7 +46,7 @@ internal sealed record LaneRow
 
     public Reservation? Reservation { get; init; }
 
-    /// <summary>Returns the row with at least the given sequence number and order.</summary>
+    /// <summary>Returns the row with <see cref="Sequence"/> and <see cref="LastOrder"/> raised to at least the given values.</summary>
     public LaneRow RaiseTo(long sequence, long order = 0)
         => sequence <= Sequence && order <= LastOrder ? this : this with { Sequence = Math.Max(Sequence, sequence), LastOrder = Math.Max(LastOrder, order) };
 
@@ -106,7 +110,7 @@ internal sealed record LaneRow
         }
     }
 
-    /// <summary>Reads a field of <see cref="WriteTotals"/>, and ignores any other.</summary>
+    /// <summary>Reads a field that <see cref="WriteTotals"/> wrote. Other fields are ignored.</summary>
     public LaneRow ReadTotal(int field, ref RecordReader reader) => field switch
     {
         3 => this with { Sequence = reader.Number() },

@@ -1,9 +1,13 @@
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>What a <see cref="LaneWriter"/> knows about the control row, its own lane and the other lanes. Not thread-safe.</summary>
+/// <summary>
+/// A <see cref="LaneWriter"/>'s latest copy of the control row and of each writing process's <see cref="LaneRow"/>. A survey is a read of
+/// the other processes' lanes, which refreshes this copy. Not thread-safe.
+/// </summary>
 internal sealed class LaneView(long owner, TimeProvider timers)
 {
-    // A lane adopts the highest sequence number whenever it reads the other lanes, so this interval bounds how far the watermark lags under load.
+    // Each survey raises this process's sequence number to the highest of any lane. This interval therefore limits how far the slowest busy
+    // lane, and with it the watermark, can lag.
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly List<Versioned<LaneRow>> _lanes = [];
@@ -16,20 +20,24 @@ internal sealed class LaneView(long owner, TimeProvider timers)
     /// <summary>This process's entry in <see cref="Control"/>, or null if it is not a member.</summary>
     public LaneMember? Self { get; private set; }
 
-    /// <summary>The number of the lane that this process joined last.</summary>
+    /// <summary>The number of this process's current or most recent lane.</summary>
     public int Number { get; private set; }
 
     public Versioned<LaneRow> Own => _lanes[Number];
 
-    /// <summary>True if there is no other member. A process that joins runs a barrier first, so a sole member needs no guards.</summary>
+    /// <summary>
+    /// True if this process is the only writer. It then needs no optimistic locks, because a process that joins first waits for the commits
+    /// in flight.
+    /// </summary>
     public bool IsAlone => Self is not null && Control.Value.Members.Length == 1;
 
-    /// <summary>The other members, with their lanes as last read.</summary>
+    /// <summary>The other writing processes, with their lanes as last read.</summary>
     public IEnumerable<(LaneMember Member, LaneRow Lane)> Peers
         => Control.Value.Members.Where(member => member.Owner != owner).Select(member => (member, _lanes[member.Lane].Value));
 
     /// <summary>
-    /// The watermark. It is valid only directly after this process has committed, which proves that no unknown process has finished joining.
+    /// The sequence number up to which all commands have committed. It is valid only directly after this process has committed, because a
+    /// successful commit proves that no process has joined unnoticed.
     /// </summary>
     public long Watermark => Control.Value.Members.Min(member => _lanes[member.Lane].Value.Sequence);
 
@@ -42,7 +50,7 @@ internal sealed class LaneView(long owner, TimeProvider timers)
         set => _lanes[lane] = value;
     }
 
-    /// <summary>Returns this process's lane, raised above every other lane.</summary>
+    /// <summary>Returns this process's lane, with its sequence number and order raised to the highest values of any lane.</summary>
     public LaneRow GetStart() => _lanes.Aggregate(Own.Value, static (start, lane) => start.RaiseTo(lane.Value.Sequence, lane.Value.LastOrder));
 
     public void Reset(StoreState state)

@@ -4,9 +4,10 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Commits this process's commands to a shared store. A batch is applied in memory and then committed on the condition that this process's
-/// <see cref="LaneRow"/> and the <see cref="Guards"/> of the batch's keys have not changed. Processes that write different keys therefore do not
-/// affect each other. ADR 28 describes the protocol. Not thread-safe.
+/// Commits this process's commands to a shared store. A batch is applied in memory and then committed only if two kinds of rows are
+/// unchanged: the lane, which records this process's commits (<see cref="LaneRow"/>), and the guards, which are optimistic locks for the
+/// batch's keys (<see cref="Guards"/>). Processes that write different keys therefore do not affect each other. ADR 28 describes the
+/// protocol. Not thread-safe.
 /// </summary>
 internal sealed class LaneWriter
 {
@@ -33,7 +34,8 @@ internal sealed class LaneWriter
     private long? _waitingSince;
     private bool _isServer;
 
-    // The watermark from before the batch's first read. A newer one could cover commits that the loaded rows do not show.
+    // The sequence number up to which all commands had committed before the batch's first read. A later value could include commits that
+    // the loaded rows do not show.
     private long _watermark;
 
     /// <summary>Creates a writer, which joins the store with its first command.</summary>
@@ -55,12 +57,13 @@ internal sealed class LaneWriter
         _cacheBarrier = new CacheBarrier(owner, options.CacheTtl, options.Time);
     }
 
-    /// <summary>True once another server has declared this server dead. It can never commit again.</summary>
+    /// <summary>True once another server has declared this server dead. This server can then never commit again.</summary>
     public bool IsEvicted => _isServer && _view.Self is null;
 
     /// <summary>
-    /// Makes one attempt to commit the commands, and removes those that it completes or fails. Call it until the list is empty or
-    /// <see cref="IsEvicted"/> is true. Returns true if some commands are waiting for another process, in which case the caller should add new ones.
+    /// Makes one attempt to commit the commands, and removes the finished ones from the list, whether they succeeded or failed. Call this
+    /// method until the list is empty or <see cref="IsEvicted"/> is true. Returns true if some commands are waiting for another process.
+    /// The caller should then add newly queued commands to the list.
     /// </summary>
     public async ValueTask<bool> StepAsync(List<PendingCommand> commands, CancellationToken cancellationToken)
     {
@@ -79,7 +82,8 @@ internal sealed class LaneWriter
             }
             catch (IOException e)
             {
-                // Only CommitSender sends commands, and it reports its own failures. Any other failed request has changed no data.
+                // The outcome of this error is known. Only CommitSender sends commands, and it translates its own errors. No other request
+                // changes data.
                 var error = e is RowStoreException storeError ? RowStoreRetryPolicy.ToPublic(storeError, outcomeUnknown: false) : e;
                 _caches.InvalidateChanged();
                 commands.ForEach(pending => pending.Fail(error));
@@ -94,14 +98,14 @@ internal sealed class LaneWriter
     }
 
     /// <summary>Releases the lane.</summary>
-    /// <exception cref="RowStoreException">The request failed. Another member frees the lane later.</exception>
+    /// <exception cref="RowStoreException">The request failed. Another process frees the lane later.</exception>
     public ValueTask LeaveAsync(CancellationToken cancellationToken) => _view.Self is null ? ValueTask.CompletedTask : _membership.LeaveAsync(cancellationToken);
 
     private async ValueTask<bool> TryCommitAsync(List<PendingCommand> commands, RowStoreRetryPolicy.Attempt attempt, CancellationToken cancellationToken)
     {
         if (IsEvicted)
         {
-            // An attempt that failed later has noticed the eviction. Only a tool may join again.
+            // The previous attempt noticed the eviction before it failed. An evicted server must not rejoin; only a command-line tool may.
             return false;
         }
 
@@ -113,7 +117,8 @@ internal sealed class LaneWriter
         var batch = await _applier.ApplyAsync(isAnnouncing ? [] : commands, cancellationToken);
         if (_view.Self is null || _closer.NeedsBarrier)
         {
-            // Another member has removed this process, or a commit with an unknown outcome has closed a bucket.
+            // Start over. Either another process has removed this one, or an earlier commit with an unknown outcome turns out to have
+            // closed a bucket, which requires a barrier.
             return false;
         }
 
@@ -171,7 +176,10 @@ internal sealed class LaneWriter
         return Task.Delay(TimeSpan.FromTicks(Math.Clamp(waited.Ticks / 16, MinPollInterval.Ticks, MaxPollInterval.Ticks)), _options.Timers, cancellationToken);
     }
 
-    /// <summary>Checks that the reads of a batch without changes were consistent and are durable. Returns the conditions if one has failed.</summary>
+    /// <summary>
+    /// For a batch that changed nothing, checks that its reads were consistent and that the rows read are durable. Returns null on success,
+    /// or all conditions after a conflict.
+    /// </summary>
     private async ValueTask<IReadOnlyList<RowCondition>?> ValidateAsync(AppliedBatch batch, CancellationToken cancellationToken)
     {
         RowCondition[] conditions = [new(RowKeys.Lane(_view.Number), _view.Own.Stored), .. batch.Guards.Select(guard => new RowCondition(guard, _rows.Stored.FindGuard(guard)))];
@@ -179,11 +187,12 @@ internal sealed class LaneWriter
         return conditions.Zip(found).All(pair => RowCommitBuilder.AreEqual(pair.First.Expected, pair.Second.Value)) ? null : conditions;
     }
 
-    /// <summary>Commits the batch and updates the view. Returns the conditions if one has failed.</summary>
+    /// <summary>Commits the batch and updates the view. Returns null on success, or all conditions after a conflict.</summary>
     private async ValueTask<IReadOnlyList<RowCondition>?> WriteAsync(
         AppliedBatch batch, ControlRow control, Reservation? reservation, RowStoreRetryPolicy.Attempt attempt, CancellationToken cancellationToken)
     {
-        // Guards and tickets must not repeat, so a commit takes a sequence number even if its commands took none.
+        // Guard values and reservation tickets are derived from the sequence number and must never repeat. A commit therefore takes a new
+        // number even if its commands took none.
         var sequence = _transaction.HasBatchChanged && reservation is null ? _transaction.Lane.Sequence : _transaction.Sequence;
         _lastBatch = Math.Max(_lastBatch, _view.Own.Value.Batch) + 1;
         var builder = new RowCommitBuilder(_writer);
@@ -202,7 +211,7 @@ internal sealed class LaneWriter
         var own = builder.Replace(_view.Number, _view.Own, _transaction.Lane with { Sequence = sequence, Batch = _lastBatch, Reservation = reservation });
         var nextControl = batch.Guards.Contains(Guards.Control) || !ReferenceEquals(control, _view.Control.Value) ? builder.Replace(_view.Control, control) : _view.Control;
 
-        // Rewriting the lane of a removed member cancels any commit that it has in flight.
+        // Rewrite the lane of each removed process to cancel any commit that the process has in flight.
         var removed = _view.Peers.Where(peer => control.FindMember(peer.Member.Owner) is null)
             .Select(peer => (Number: peer.Member.Lane, Row: builder.Replace(peer.Member.Lane, _view[peer.Member.Lane], peer.Lane with { Reservation = null }))).ToList();
         var commit = builder.Build();

@@ -3,7 +3,10 @@ namespace BleepStore.Metadata.Shared;
 /// <summary>Scans a key range whose rows are spread over the prefixes of a <see cref="RowLayout"/>.</summary>
 internal static class MergedScan
 {
-    /// <summary>Returns one page in key order. Each prefix is queried for its likely share of the page, and again only if that share was too small.</summary>
+    /// <summary>
+    /// Returns one page in key order. Each prefix is queried for its expected share of the page. A prefix is queried again only if it may
+    /// hold more rows of the page.
+    /// </summary>
     /// <param name="scanPrefix">Scans the rows of one prefix, and returns their keys without the prefix.</param>
     public static async ValueTask<RowPage> ScanAsync(RowLayout layout, RowRange range, Func<byte[], RowRange, Task<RowPage>> scanPrefix)
     {
@@ -18,7 +21,7 @@ internal static class MergedScan
             return await scanPrefix(prefixes[0], range);
         }
 
-        // The mean plus two standard deviations makes a second round uncommon.
+        // Request the mean share plus two standard deviations, so that a second round is rarely needed.
         var mean = (double)range.Limit / prefixes.Count;
         var share = Math.Min(range.Limit, (int)Math.Ceiling(mean + (2 * Math.Sqrt(mean))));
         var pending = prefixes.Select(prefix => (Prefix: prefix, Range: range with { Limit = share })).ToList();
@@ -33,7 +36,7 @@ internal static class MergedScan
             pending = [];
             foreach (var (query, page) in queried.Zip(pages).Where(result => result.Second is { HasMore: true, Rows.Count: > 0 }))
             {
-                // The unread rows of this prefix can fill only the positions after its last row.
+                // The unread rows of this prefix sort after the last row read from it, so they can fill only the rest of the page.
                 var last = page.Rows[^1];
                 var positions = range.Limit - (rows.BinarySearch(last, KeyComparer.Instance) + 1);
                 if (positions > 0)
@@ -50,8 +53,8 @@ internal static class MergedScan
         return new RowPage([.. rows.Take(range.Limit)], hasMore || rows.Count > range.Limit);
     }
 
-    // The caller's retry repeats all queries, which would rarely all succeed while the database throttles some requests.
-    // The failed queries are therefore repeated here, for as long as each round completes at least one of them.
+    // Retry only the failed queries, for as long as each round completes at least one more. The caller's retry would repeat all queries,
+    // and while the database is throttling, they would rarely all succeed at once.
     private static async Task<RowPage[]> QueryAllAsync(List<Func<Task<RowPage>>> queries)
     {
         var tasks = queries.ConvertAll(query => query());

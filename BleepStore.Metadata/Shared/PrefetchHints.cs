@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Looks up the rows that commands expect to read, and their guards, so that the loader fetches them before the commands run.</summary>
+/// <summary>
+/// Registers the rows that commands expect to read, along with their guards (optimistic locks), so that the loader fetches them before the
+/// commands run.
+/// </summary>
 internal sealed class PrefetchHints(RowLoader loader, CommandScope scope, LaneView view) : IPrefetchHints
 {
     /// <inheritdoc/>

@@ -4,13 +4,13 @@ namespace BleepStore.Metadata.Shared;
 
 /// <summary>
 /// Detects a database that has lost commits which this process has seen, for example after a failover to a lagging standby, and then fails
-/// every request. The process must restart: sequence numbers, bucket ids and boot numbers (one per server start) will be issued again,
-/// which invalidates every cursor, cache, reader registration and request in flight.
+/// every request. The process must restart, because the database will reissue sequence numbers, bucket IDs and boot numbers (one per server
+/// start). Cursors, caches, reader registrations and requests in flight all rely on those numbers being unique.
 /// </summary>
 /// <param name="fatal">Called once when a rollback is detected.</param>
 internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRowStore, IReferenceClock
 {
-    // The newest known value of the control row and of each lane.
+    // The newest known value of the control row and of each lane (the row that records one process's commits).
     private ImmutableDictionary<RowKey, ReadOnlyMemory<byte>> _known = ImmutableDictionary<RowKey, ReadOnlyMemory<byte>>.Empty;
     private string? _failure;
 
@@ -32,7 +32,10 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
 
     private IRowStore Store => Volatile.Read(ref _failure) is { } failure ? throw new RowStoreException(RowStoreFault.Rejected, failure + ".") : inner;
 
-    /// <summary>Guards an external database. A cluster node verifies its replica against the cluster log instead.</summary>
+    /// <summary>
+    /// Adds rollback detection to an external database. A cluster node does not need it, because the node verifies its replica against the
+    /// cluster log instead.
+    /// </summary>
     public static IRowStore Wrap(IRowStore store, Action<string> fatal) => store.IsExclusive || store.LocalReplica is not null ? store : new RollbackGuard(store, fatal);
 
     public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => Store.ReadHeadAsync(cancellationToken);
@@ -104,7 +107,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
         return (lane.Version, lane.Batch);
     }
 
-    // Other processes may have rewritten a lane since the rollback, so also compare the number of its owner's commits.
+    // A higher version is not enough, because other processes may have rewritten the row after a rollback. The count of commits (or of
+    // joins, for the control row) must not have decreased either.
     private static bool CanFollow(RowKey key, ReadOnlyMemory<byte> known, ReadOnlyMemory<byte>? found)
     {
         var (before, after) = (ProgressOf(key, known), ProgressOf(key, found));

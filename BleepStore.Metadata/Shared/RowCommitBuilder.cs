@@ -13,14 +13,14 @@ internal sealed class RowCommitBuilder(RecordWriter writer)
 
     public void Add(IEnumerable<KeyValuePair<RowKey, RowChange>> changes) => _changes.AddRange(changes);
 
-    /// <summary>Writes a versioned row on the condition that it still has the expected value.</summary>
+    /// <summary>Writes a row on the condition that it still has the expected value.</summary>
     public void Replace(RowKey key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value)
     {
         _conditions.Add(new RowCondition(key, expected));
         _changes.Add(new(key, new RowChange(value)));
     }
 
-    /// <summary>Writes a lane with the next version. Returns the row as it will be stored.</summary>
+    /// <summary>Writes a process's lane row with the next version. Returns the row as it will be stored.</summary>
     public Versioned<LaneRow> Replace(int lane, Versioned<LaneRow> current, LaneRow next)
     {
         next = next with { Version = current.Value.Version + 1 };

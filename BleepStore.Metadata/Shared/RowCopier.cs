@@ -87,8 +87,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     }
 
     /// <summary>
-    /// Copies a format 1 store without writing to it. A control row would record the head's current totals, and the later migration would continue
-    /// from those outdated values. Every format 1 commit changes the head, so the copy is consistent if the head stayed the same.
+    /// Copies a format 1 store without writing to it. Registering the copier would create the control row from the head's current totals.
+    /// Servers of the earlier release would keep changing those totals, so the later migration would start from outdated values. No change
+    /// log is needed: every format 1 commit changes the head, so the copy is consistent if the head stayed the same.
     /// </summary>
     private async ValueTask CopyUnmigratedAsync(CancellationToken cancellationToken)
     {
@@ -99,7 +100,7 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         }
     }
 
-    /// <summary>Closes the store and copies the last changes. Returns false if a writer reopened the store because that took too long.</summary>
+    /// <summary>Pauses all writers and copies the last changes. Returns false if this took so long that a writer ended the pause.</summary>
     private async ValueTask<bool> TryFinishAsync(CancellationToken cancellationToken)
     {
         var closed = await ChangeControlAsync(
@@ -111,7 +112,7 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
             return false;
         }
 
-        // Without members, the copy's watermark is its latest sequence number.
+        // The copy has no writers. Clearing the member list makes it treat every sequence number up to the latest as committed.
         var control = state.Control.Value with { Members = [], Closures = [], Copier = null };
         _copy.Put([new StoredRow(RowKeys.Control(), control.Encode(_writer)), .. state.Lanes.Select((lane, number) => new StoredRow(RowKeys.Lane(number), lane.Value.Encode(_writer)))]);
         _next = state.LatestSequence + 1;
@@ -157,7 +158,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
 
     /// <summary>Rereads the rows that have changed since the last call, according to the change log. Returns the number of changed rows.</summary>
     /// <param name="upTo">The last sequence number to process.</param>
-    /// <param name="isFinal">True if <paramref name="upTo"/> may be above the watermark, so that the position in the log must not advance.</param>
+    /// <param name="isFinal">
+    /// True to leave the position in the log unchanged, because commits with numbers below <paramref name="upTo"/> may still arrive.
+    /// </param>
     private async ValueTask<int> CatchUpAsync(long upTo, CancellationToken cancellationToken, bool isFinal = false)
     {
         var changed = new HashSet<RowKey>();

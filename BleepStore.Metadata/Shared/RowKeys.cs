@@ -14,7 +14,8 @@ internal enum RowKind : byte
     Version = 0x21,
 
     /// <summary>
-    /// Maps a version id to the version's order (its unique write timestamp). Needed only for ids that do not encode the order, such as "null".
+    /// Maps a version id to the version's order (the number that sorts a key's versions). Needed only for ids that do not encode the order,
+    /// such as "null".
     /// </summary>
     VersionOrder = 0x22,
     Upload = 0x23,
@@ -69,8 +70,8 @@ internal static class RowKeys
     public static bool BelongsToBucket(RowKind kind) => kind is RowKind.Object or RowKind.Version or RowKind.VersionOrder or RowKind.Upload;
 
     /// <summary>
-    /// Returns whether commits can have a <see cref="RowCondition"/> on the row. Such a row is written only with a condition, is never deleted, and
-    /// never has the same value twice.
+    /// Returns whether the row is versioned, which means that commits can have a <see cref="RowCondition"/> on it. A versioned row is
+    /// written only with a condition, is never deleted, and never has the same value twice.
     /// </summary>
     public static bool IsVersioned(RowKey key) => (RowKind)key.Bytes[0] is RowKind.Control or RowKind.Lane or RowKind.Guard;
 
@@ -88,7 +89,10 @@ internal static class RowKeys
 
     public static RowKey Counters(long bucketId) => Begin(RowKind.Counters).Number(bucketId).Build();
 
-    /// <summary>Builds the key of one lane's changes to a bucket's counters. It sorts directly after <see cref="Counters(long)"/>.</summary>
+    /// <summary>
+    /// Builds the key of the row that holds one writing process's changes to a bucket's counters. It sorts directly after
+    /// <see cref="Counters(long)"/>.
+    /// </summary>
     public static RowKey Counters(long bucketId, int lane) => Begin(RowKind.Counters).Number(bucketId).Number(lane).Build();
 
     public static RowKey Object(long bucketId, string key) => Begin(RowKind.Object).Number(bucketId).Last(key).Build();
@@ -152,7 +156,7 @@ internal static class RowKeys
     /// <summary>Reads the numeric component at the given index after the kind byte.</summary>
     public static long NumberOf(RowKey key, int index = 0) => BinaryPrimitives.ReadInt64BigEndian(key.Bytes.AsSpan(1 + (index * NumberBytes)));
 
-    /// <summary>Returns the lane of a counters row, or null for the bucket's base row.</summary>
+    /// <summary>Returns the lane number of the process that writes a counters row, or null for the bucket's base row.</summary>
     public static int? LaneOf(RowKey counters) => counters.Bytes.Length > 1 + NumberBytes ? (int)NumberOf(counters, index: 1) : null;
 
     /// <summary>Reads the id that follows the kind byte.</summary>

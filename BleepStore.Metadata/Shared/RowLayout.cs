@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Assigns a key prefix to each row, for databases that limit the write rate of a partition or key range. A store keeps the layout with which it
-/// was created. The ids, the hash and the choice of hashed bytes are all persisted.
+/// Assigns a key prefix to each row, for databases that limit the write rate of a partition or key range. A store keeps the layout with
+/// which it was created. Stored keys depend on the layout IDs, the hash function and the choice of hashed bytes, so none of them may
+/// change.
 /// </summary>
 internal sealed class RowLayout
 {
@@ -16,13 +17,13 @@ internal sealed class RowLayout
 
     private RowLayout(int id, int prefixLength) => (Id, PrefixLength) = (id, prefixLength);
 
-    /// <summary>The layout without prefixes, used by stores whose head names no layout.</summary>
+    /// <summary>The layout without prefixes. It is the default for stores that record no layout.</summary>
     public static RowLayout Ordered { get; } = new(id: 0, prefixLength: 0);
 
     /// <summary>The layout of new stores. It spreads rows over 16 prefixes by hash, so that ascending keys are not written to one partition.</summary>
     public static RowLayout Spread { get; } = new(id: 1, prefixLength: 1);
 
-    /// <summary>The number that the engine stores next to the head.</summary>
+    /// <summary>The number that the engine stores next to the store's head row.</summary>
     public int Id { get; }
 
     public int PrefixLength { get; }
@@ -41,7 +42,8 @@ internal sealed class RowLayout
             return [];
         }
 
-        // Lanes are few and busy, so a hash collision would matter. Their numbers are consecutive.
+        // Lane rows (one per writing process) are few and heavily written, so two of them should not share a prefix. Their numbers are
+        // consecutive and spread more evenly than a hash.
         return (RowKind)key.Bytes[0] == RowKind.Lane ? Prefixes[key.Bytes[^1] % PrefixCount] : Hash(key.Bytes.AsSpan(0, GroupLength(key) ?? key.Bytes.Length));
     }
 
@@ -57,8 +59,8 @@ internal sealed class RowLayout
     }
 
     /// <summary>
-    /// Rows that are usually scanned together form a group and share a prefix. Returns the number of leading bytes that identify the key's group,
-    /// or null if the row is placed on its own or the key is a bound that names no complete group.
+    /// Rows that are usually scanned together form a group and share a prefix. Returns the number of leading bytes that identify the key's
+    /// group. Returns null if the row belongs to no group, or if the key is a range bound that is too short to identify one.
     /// </summary>
     private static int? GroupLength(RowKey key) => (RowKind)key.Bytes[0] switch
     {

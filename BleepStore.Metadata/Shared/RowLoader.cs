@@ -1,16 +1,16 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Loads and caches stored rows for a <see cref="LaneWriter"/>. Lookups never wait for the database. A lookup that misses the cache is recorded and
-/// returns no rows, and <see cref="LoadAsync"/> later reads all the misses together. A conditional commit is sound only if the reads happen in this
-/// order: the own lane, the control row, the guards, the data.
+/// Loads and caches stored rows for a <see cref="LaneWriter"/>. Lookups never wait for the database. A lookup that misses the cache is
+/// recorded and returns no rows, and <see cref="LoadAsync"/> later reads all the misses together. A conditional commit is correct only if
+/// the reads happen in this order: this process's lane row, the control row, the guards (optimistic locks), and finally the data.
 /// </summary>
 internal sealed class RowLoader(IRowStore store, LaneView view)
 {
     private const int MaxCachedRows = 100_000;
     private const long MaxCachedBytes = 64L << 20;
 
-    // These rows stay valid across batches until another process changes the control row or this lane.
+    // These rows stay valid across batches until another process changes the control row or this process's lane.
     private readonly Dictionary<RowKey, ReadOnlyMemory<byte>?> _retained = [];
     private readonly Dictionary<RowKey, ReadOnlyMemory<byte>?> _guarded = [];
     private readonly Dictionary<RowKey, ReadOnlyMemory<byte>?> _guards = [];
@@ -27,7 +27,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
     /// <summary>True if a lookup has missed the cache since the last load.</summary>
     public bool HasMisses => _missedGuards.Count + _missedKeys.Count + _missedRanges.Count > 0;
 
-    // Stale point reads are safe, because the commit verifies their guards. Not every scan has a guard, so scans read the latest state.
+    // A point read may be stale, because the commit verifies the row's guard. Not every scan has a guard, so scans always read the latest
+    // state.
     private IRowReader PointReader => store.LocalReplica ?? store;
 
     public ReadOnlyMemory<byte>? FindGuard(RowKey key) => key.Equals(Guards.Control) ? view.Control.Stored : Find(_guards, _missedGuards, key);
@@ -46,8 +47,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
     }
 
     /// <summary>
-    /// Loads everything that missed the cache. The first call of each batch also checks the control row and the own lane. Returns true if an earlier
-    /// lookup may have returned a wrong result.
+    /// Loads everything that missed the cache. The first call of each batch also checks the control row and this process's lane. Returns
+    /// true if an earlier lookup may have returned a wrong result.
     /// </summary>
     public async ValueTask<bool> LoadAsync(CancellationToken cancellationToken)
     {
@@ -59,7 +60,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         var hasNewGuards = _missedGuards.Count > 0;
         if (hasNewGuards)
         {
-            // A new guard may cover rows that are already loaded, so read those again after the guard.
+            // A guard must be read before the rows that it protects. A new guard may protect rows that are already loaded, so read those
+            // rows again.
             _missedKeys.UnionWith(_guarded.Keys);
             _missedRanges.UnionWith(_pages.Keys);
         }
@@ -136,13 +138,14 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         return taken;
     }
 
-    // Other members change a bucket, its base counters or this lane's counters only together with the control row.
+    // Some rows can stay cached even with several writers: buckets, their base counters and this process's counters. Another process that
+    // changes them always changes the control row too, which clears the cache.
     private Dictionary<RowKey, ReadOnlyMemory<byte>?> CacheOf(RowKey key)
         => view.IsAlone || (RowKind)key.Bytes[0] is RowKind.Bucket || ((RowKind)key.Bytes[0] is RowKind.Counters && (RowKeys.LaneOf(key) ?? view.Number) == view.Number)
             ? _retained
             : _guarded;
 
-    /// <summary>Returns false, and updates the view, if another process has changed the control row or this lane.</summary>
+    /// <summary>Returns false, and updates the view, if another process has changed the control row or this process's lane.</summary>
     private async ValueTask<bool> IsCurrentAsync(FoundRow control, FoundRow lane, CancellationToken cancellationToken)
     {
         var hasLaneChanged = !view.Own.Matches(lane.Value);
@@ -155,7 +158,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         Clear();
         if (hasLaneChanged && !PointReader.HasAtomicReads)
         {
-            // The change may be a barrier, whose reason is in a control row that is newer than the one just read.
+            // Another process may have changed the control row and then rewritten this lane to announce the change. The control row just
+            // read may predate that change, so read it again.
             control = (await ReadAsync([Guards.Control], cancellationToken))[0];
         }
 

@@ -95,7 +95,8 @@ internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
             var pause = _delay;
             _delay = pause + pause < MaxDelay ? pause + pause : MaxDelay;
 
-            // A hash of the high-resolution clock differs between servers, but is reproducible in virtual time.
+            // Derive the jitter from a hash of the high-resolution clock. Unlike a random number, it is reproducible under a simulated
+            // clock, yet it still differs between servers.
             var jitter = (ulong)Guards.Hash(retries._time.GetTimestamp(), []) % JitterSteps;
             return _retryAfter + (pause * (0.5 + (jitter / (double)JitterSteps)));
         }

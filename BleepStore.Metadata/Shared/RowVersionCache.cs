@@ -4,8 +4,8 @@ namespace BleepStore.Metadata.Shared;
 internal readonly record struct VersionedValue(ReadOnlyMemory<byte> Value, long Version);
 
 /// <summary>
-/// Remembers the database's version of recently seen versioned rows, for engines that need the version to commit on a <see cref="RowCondition"/>.
-/// A versioned row never has the same value twice, so an entry cannot become wrong.
+/// Caches the database's version number for rows that commits can be conditional on. Some engines compare this number instead of the value
+/// to check a <see cref="RowCondition"/>. These rows never have the same value twice, so a cached value always maps to the right version.
 /// </summary>
 /// <param name="read">Reads the current state of rows, in the order of the keys. An absent row is null.</param>
 internal sealed class RowVersionCache(Func<IReadOnlyList<RowKey>, CancellationToken, Task<VersionedValue?[]>> read)

@@ -24,10 +24,13 @@ internal sealed record SharedStoreOptions
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>The clock for pauses and timeouts between lanes. These must elapse even while a test has frozen <see cref="Time"/>.</summary>
+    /// <summary>
+    /// The clock for pauses and timeouts that coordinate writing processes. These must elapse even while a test has frozen
+    /// <see cref="Time"/>.
+    /// </summary>
     public TimeProvider Timers { get; init; } = TimeProvider.System;
 
-    /// <summary>Receives a message while opening waits for servers of an earlier release to stop.</summary>
+    /// <summary>Receives progress messages while the store waits for servers of an earlier release to stop.</summary>
     public Action<string>? OnWaiting { get; init; }
 
     /// <summary>True to check this server's time against the row store's <see cref="IReferenceClock"/>.</summary>

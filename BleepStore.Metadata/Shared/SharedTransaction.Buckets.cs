@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Row operations for buckets and their usage. The usage is the sum of a base row and one row per lane, so that writers share no row. A quota is
-/// checked against that sum, so all writers of a bucket with a quota share one guard.
+/// Row operations for buckets and their usage. The usage is the sum of a base row and one row per writing process, so that writers do not
+/// conflict. A quota is checked against that sum, so all writers of a bucket with a quota share one guard (optimistic lock).
 /// </summary>
 internal sealed partial class SharedTransaction
 {
@@ -27,7 +27,8 @@ internal sealed partial class SharedTransaction
     {
         if (!rows.TryFind(RowKeys.Bucket(name), out var value))
         {
-            // Creating a bucket closes nothing, so only the control row shows whether the bucket is still absent.
+            // Another process could create this bucket at any time. Creating a bucket changes the control row, so make the commit
+            // conditional on that row.
             scope.Use(Guards.Control);
             return null;
         }

@@ -1,8 +1,8 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Measures how long values of other processes have stayed the same, by this process's monotonic clock. Timeouts based on it do not depend on
-/// synchronized clocks. Thread-safe.
+/// Measures how long a value written by another process has stayed the same. It uses this process's monotonic clock, so timeouts based on
+/// it do not depend on synchronized clocks. Thread-safe.
 /// </summary>
 internal sealed class StallTimer(TimeProvider time)
 {

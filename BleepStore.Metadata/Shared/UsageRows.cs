@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Adds up a bucket's usage from its base row and the rows in which each lane records its changes.</summary>
+/// <summary>Adds up a bucket's usage from its base row and the rows in which each writing process records its changes.</summary>
 internal static class UsageRows
 {
     public static BucketUsage Add(BucketUsage left, BucketUsage right)
@@ -11,7 +11,9 @@ internal static class UsageRows
             Details = right.Details is { } details ? left.Details?.Plus(details) ?? details : left.Details,
         };
 
-    /// <summary>Only the base row says whether versions and uploads have been counted.</summary>
+    /// <summary>
+    /// Adds the processes' changes to the base row. Version and upload counts are included only if the base row has them.
+    /// </summary>
     public static BucketUsage Total(BucketUsage baseRow, BucketUsage lanes) => Add(baseRow, baseRow.Details is null ? lanes with { Details = null } : lanes);
 
     /// <summary>Returns the usage by bucket ID, from rows in key order.</summary>
