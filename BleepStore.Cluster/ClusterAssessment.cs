@@ -46,8 +46,8 @@ internal static class ClusterAssessment
         return problem is null ? failedChecks : failedChecks.Prepend(problem);
     }
 
-    // A node that lacks replicas may need to copy them from the node being stopped. Every other node must therefore hold all its replicas,
-    // however large the cluster is.
+    // A node that lacks some of its replicas may need to copy them from the node being stopped. Stopping a node is therefore safe only if
+    // every other node has all of its replicas, even in a large cluster.
     private static bool IsSafeToStop(ClusterStatus status, ClusterNodeStatus node)
     {
         var others = status.Nodes.Where(other => other.Addr != node.Addr && other.State != "expected").ToList();

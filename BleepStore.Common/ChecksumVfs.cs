@@ -69,7 +69,8 @@ internal static unsafe partial class ChecksumVfs
         return StateOf(file);
     }
 
-    // SQLite's file object starts with a pointer to its methods. Our FileState is stored in the same object, after the bytes that the default VFS uses.
+    // SQLite's file object starts with a pointer to its methods. The FileState is stored in the same object, after the bytes that the
+    // default VFS uses.
     private static FileState* StateOf(IoMethods** file) => (FileState*)((byte*)file + _default->FileBytes);
 
     [UnmanagedCallersOnly]
@@ -125,7 +126,8 @@ internal static unsafe partial class ChecksumVfs
             new Span<byte>(buffer + WalSaltOffset, sizeof(ulong)).Clear();
         }
 
-        // While it creates tables, SQLite reads pages that it has not written yet. In an existing database, a short read means truncation.
+        // Skip verification for a partial page or a failed read. A short read is still verified, because it means truncation. The exception
+        // is a new database, in which SQLite reads pages that it has not written yet.
         if (count != PageBytes || (code != raw.SQLITE_OK && (code != raw.SQLITE_IOERR_SHORT_READ || state->IsNew)))
         {
             return code;

@@ -54,8 +54,8 @@ internal static class PageChecksum
         => number == 1 || IsWalFlagPage(page) ? HashWithoutToolFields(page, number) : Hash(page[..ContentBytes], number);
 
     /// <summary>
-    /// Recognizes the page of the metadata's <c>journal</c> table, which holds the "WAL needed" flag. The page is a table leaf whose only
-    /// cell is the row (1, 0) or (1, 1).
+    /// Recognizes the page that holds the "WAL needed" flag, which reveals a database copied without its WAL. The flag is in the metadata's
+    /// <c>journal</c> table. Its page is a table leaf whose only cell is the row (1, 0) or (1, 1).
     /// </summary>
     public static bool IsWalFlagPage(ReadOnlySpan<byte> page)
         => page[..ContentBytes] is [0x0D, 0, 0, 0, 1, 0x0F, 0xEB, .., 3, 1, 3, 0, 8 or 9];
@@ -73,7 +73,8 @@ internal static class PageChecksum
             return Hash(content, number);
         }
 
-        // Normalize the journal mode, the change counter, the schema cookie, and the library version with its copy of the change counter.
+        // Normalize these database header fields: the journal mode (bytes 18-19), the change counter (24-27), the schema cookie (40-43),
+        // and the version-valid-for and library version numbers (92-99).
         if (content[18..20] is [1, 1])
         {
             content[18..20].Fill(2);

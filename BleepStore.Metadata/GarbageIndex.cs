@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Checks whether a blob is queued for garbage collection. A queued blob is not an orphan. New queue entries are loaded on a cache miss. Garbage
-/// never becomes live again, so positive results stay valid.
+/// Checks whether a blob is queued for garbage collection. Such a blob is unused, but must not be reported as unreferenced. The queue is
+/// cached, and new entries are loaded on a cache miss. A queued blob is never used again, so a positive result stays valid.
 /// </summary>
 internal sealed class GarbageIndex(IMetadataStore metadata)
 {
@@ -79,7 +79,8 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
 
     private async ValueTask RefreshAsync(CancellationToken cancellationToken)
     {
-        // Other servers can still add rows above the published sequence. The saved cursor therefore stops at that sequence, and the next refresh rereads the rest.
+        // In a shared store, other servers can still add rows with sequence numbers above PublishedSequence. Do not advance the saved
+        // cursor past that number, so that the next refresh finds those rows.
         var (position, final) = (_cursor, _isShared ? metadata.PublishedSequence : long.MaxValue);
         for (var count = PageSize; count == PageSize;)
         {

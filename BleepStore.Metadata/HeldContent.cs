@@ -4,9 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// The data that a reader has pinned, which garbage collection must not delete.
-/// A reader can pin individual blobs (including small ones stored in the metadata), completed
-/// uploads with their part lists, or all blobs that match a predicate.
+/// The data that a reader has pinned. Garbage collection must not delete pinned data. A reader can pin individual blobs (including small
+/// ones stored in the metadata), completed uploads with their part lists, or all blobs that match a predicate.
 /// </summary>
 public sealed record HeldContent
 {
@@ -51,8 +50,8 @@ public sealed class HeldContents
     private readonly List<(Func<UInt128, bool> Others, long Since)> _conditions = [];
 
     /// <summary>
-    /// Returns whether a reader has pinned this entry by blob id or upload id, as opposed to by a predicate. Such a pin lasts until the reader's
-    /// response is sent.
+    /// Returns whether a reader has pinned this entry's data by its blob id or upload id. Pins made with a predicate do not count. A pin by
+    /// id lasts until the reader's response is sent.
     /// </summary>
     public bool Names(GarbageEntry entry) => entry.Kind switch
     {

@@ -30,8 +30,8 @@ public interface IMetadataStore : IAsyncDisposable
     long PublishedSequence { get; }
 
     /// <summary>
-    /// The space available for metadata in bytes, or null if unlimited or unknown.
-    /// Negative after a full disk has forced the engine to use the space that it reserves for deletes.
+    /// The space available for metadata in bytes, or null if unlimited or unknown. The value is negative once a full disk has forced the
+    /// engine to use the space that it reserves for deletes.
     /// </summary>
     long? FreeBytes { get; }
 
@@ -139,8 +139,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<StoreKeyRecord>> ListStoreKeysAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Returns a store property, or null if it is not set. Properties are small values that describe this database, such as its ownership token.
-    /// Backups and exports do not include them. Use <see cref="UpdateProperty"/> to change one.
+    /// Returns a store property, or null if it is not set. Properties are small values that describe this database, such as the token that
+    /// ties it to its storage. Backups and exports do not include them. Use <see cref="UpdateProperty"/> to change one.
     /// </summary>
     ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken) => ValueTask.FromResult<string?>(null);
 
@@ -148,8 +148,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reads the garbage collection queue up to sequence <paramref name="upTo"/>, oldest first. New rows are added only above
-    /// <see cref="PublishedSequence"/>, so resuming after a row at or below that number never misses one.
+    /// Reads the garbage collection queue up to sequence <paramref name="upTo"/>, oldest first. New rows always have sequence numbers above
+    /// <see cref="PublishedSequence"/>. It is therefore safe to resume after any row at or below that number.
     /// </summary>
     ValueTask<ImmutableArray<GarbageEntry>> ReadGarbageAsync(
         (long Sequence, int Ordinal)? after, long upTo, int limit, CancellationToken cancellationToken);
@@ -178,13 +178,16 @@ public interface IMetadataStore : IAsyncDisposable
     /// <summary>Lists the blob ids of inline bodies in order, for fsck.</summary>
     ValueTask<ImmutableArray<UInt128>> ListInlineBodiesAsync(UInt128? after, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Lists blob owner rows in blob id order, for fsck.</summary>
+    /// <summary>Lists the rows that map blobs to their objects or parts, in blob id order, for fsck.</summary>
     ValueTask<ImmutableArray<BlobOwner>> ListBlobOwnersAsync(UInt128? after, int limit, CancellationToken cancellationToken);
 
     /// <summary>Lists all recorded startups of a node, oldest first.</summary>
     ValueTask<ImmutableArray<BootRecord>> ListBootsAsync(uint node, CancellationToken cancellationToken);
 
-    /// <summary>Returns each registered server's latest heartbeat, and the commit sequence number as of which the list is complete.</summary>
+    /// <summary>
+    /// Returns each registered server's latest heartbeat, and a sequence number. A server that is missing from the list sees every command
+    /// up to that number.
+    /// </summary>
     ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
         => ValueTask.FromResult((PublishedSequence, ImmutableArray<ServerRecord>.Empty));
 
@@ -209,8 +212,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask CheckHealthAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Compares this server's time with the database's clock, or with a majority of the cluster. Call it before deleting anything because
-    /// of its age. An engine without a clock of its own accepts this server's time as correct.
+    /// Compares this server's time with the database's clock, or with the clocks of a majority of the cluster's nodes. Call it before
+    /// deleting anything because of its age. An engine without a clock of its own accepts this server's time as correct.
     /// </summary>
     /// <exception cref="MetadataUnavailableException">The reference clock has not been reachable since the store was opened.</exception>
     ValueTask<TimeBounds> CheckTimeAsync(DateTimeOffset now, CancellationToken cancellationToken) => ValueTask.FromResult(new TimeBounds(now, now));

@@ -79,13 +79,15 @@ public interface IMetadataTransaction
     /// <summary>Finds a noncurrent version or delete marker by version id. Does not search the current object.</summary>
     ObjectRecord? FindVersion(long bucketId, string key, string versionId);
 
-    /// <summary>A noncurrent version or delete marker by its order.</summary>
+    /// <summary>Finds a noncurrent version or delete marker by its <see cref="ObjectRecord.Order"/>.</summary>
     ObjectRecord? FindVersion(long bucketId, string key, long order);
 
     /// <summary>The newest noncurrent version or delete marker of a key.</summary>
     ObjectRecord? FindNewestVersion(long bucketId, string key);
 
-    /// <summary>Counts a key's noncurrent versions and delete markers with a higher order, up to <paramref name="limit"/>.</summary>
+    /// <summary>
+    /// Counts a key's noncurrent versions and delete markers that are newer than <paramref name="order"/>, up to <paramref name="limit"/>.
+    /// </summary>
     int CountNewerVersions(long bucketId, string key, long order, int limit);
 
     /// <summary>
@@ -128,16 +130,18 @@ public interface IMetadataTransaction
 
     void PutOperation(RememberedOperation operation);
 
-    /// <summary>Deletes up to <paramref name="limit"/> operation records with an order below <paramref name="before"/>.</summary>
+    /// <summary>
+    /// Deletes up to <paramref name="limit"/> idempotency records whose timestamp (order) is below <paramref name="before"/>.
+    /// </summary>
     void ForgetOperations(long before, int limit);
 
     /// <summary>
-    /// Deletes up to <paramref name="limit"/> expired operation records and up to the same number of completed upload results. Returns the larger of
-    /// the two counts. Needed only if the engine does not delete expired records during writes.
+    /// Deletes up to <paramref name="limit"/> expired idempotency records and up to the same number of completed upload results. Returns
+    /// the larger of the two counts. Needed only if the engine does not delete expired records during writes.
     /// </summary>
     internal int ForgetResults(long operationsBefore, DateTimeOffset uploadsBefore, int limit) => 0;
 
-    /// <summary>Lists operation records in ascending order, starting at <paramref name="from"/>.</summary>
+    /// <summary>Lists idempotency records by ascending timestamp (order), starting at <paramref name="from"/>.</summary>
     IReadOnlyList<RememberedOperation> ListOperations(long from, int limit) => [];
 
     /// <summary>Open uploads of a bucket, at most <paramref name="limit"/>.</summary>
@@ -160,7 +164,9 @@ public interface IMetadataTransaction
 
     void DeleteGarbage(long sequence, int ordinal);
 
-    /// <summary>Adds an outbox row with this command's sequence and the next ordinal.</summary>
+    /// <summary>
+    /// Adds an event to the outbox (the queue of undelivered events), keyed by this command's sequence number and the next ordinal.
+    /// </summary>
     void AddEvent(EventIntent intent, string bucket, string key, long order, string versionId, long size, string eTag);
 
     void DeleteEvent(long sequence, int ordinal);

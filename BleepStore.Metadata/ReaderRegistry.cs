@@ -5,23 +5,27 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Tracks active readers so that garbage collection never deletes data in use. It relies on sequence numbers, not clocks.
+/// Tracks active readers so that garbage collection never deletes data in use. Data that a reader protects in this way is called pinned.
+/// Pins rely on command sequence numbers, not clocks.
 /// <para>
-/// A reader calls <see cref="Enter"/> before its first query and passes the published sequence, the number of the latest visible command. This pins
-/// everything that later commands delete. The reader then looks up its records. Before any slow I/O, it calls <see cref="Registration.KeepOnly"/> to
-/// narrow the pin to the content it needs. It may keep that pin indefinitely.
+/// A reader calls <see cref="Enter"/> before its first query and passes the published sequence, the number of the latest visible command.
+/// This pins everything that later commands delete. The reader then looks up its records. Before any slow I/O, it calls
+/// <see cref="Registration.KeepOnly"/> to narrow the pin to the content it needs. It may keep that pin indefinitely.
 /// </para>
 /// <para>
-/// The collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. Unpinned garbage up to the oldest
-/// sequence is safe to delete. To see why, consider a blob deleted at sequence S. Any reader that found the blob entered at a sequence below S. If
-/// that reader still pins its sequence, the oldest sequence is below S. If the reader has narrowed its pin, it recorded the content it needs before
-/// releasing its sequence, so the collector sees that the blob is pinned. A reader that enters after the collector's check sees sequence S or later
-/// and cannot find the blob.
+/// The garbage collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. It may delete any
+/// garbage up to the oldest sequence that is not pinned.
+/// </para>
+/// <para>
+/// To see why this is safe, consider a blob deleted at sequence S. A reader that found the blob entered at a sequence below S. If that
+/// reader has not narrowed its pin, the oldest sequence is below S, so the blob is kept. If it has, it recorded the content that it needs
+/// before releasing its sequence, so the collector sees that the blob is pinned. A reader that enters after the collector's check sees
+/// sequence S or later and cannot find the blob.
 /// </para>
 /// <para>
 /// A backup is a long-running reader. It pins all blobs with a <see cref="HeldContent.Others"/> predicate while it reads the metadata
-/// snapshot, then only the blobs it has yet to copy. Blobs deleted before it entered, written after its snapshot, or already copied can still be
-/// collected. The registry's memory use does not depend on the number of blobs that a predicate pins.
+/// snapshot, then only the blobs it has yet to copy. Blobs deleted before it entered, written after its snapshot, or already copied can
+/// still be collected. The registry's memory use does not depend on the number of blobs that a predicate pins.
 /// </para>
 /// </summary>
 public sealed class ReaderRegistry
@@ -126,13 +130,17 @@ public sealed class ReaderRegistry
         /// <summary>The sequence at which the reader registered.</summary>
         internal long Since { get; }
 
-        /// <summary>Data deleted after this sequence is pinned. Becomes <see cref="long.MaxValue"/> once the reader narrows its pin.</summary>
+        /// <summary>
+        /// This reader needs any data that is deleted after this sequence number. The value is <see cref="long.MaxValue"/> after
+        /// <see cref="KeepOnly"/>.
+        /// </summary>
         internal long Sequence => Volatile.Read(ref _sequence);
 
         internal HeldContent? Content => Volatile.Read(ref _content);
 
         /// <summary>
-        /// Narrows the pin to the given content. Later calls may narrow it further, but may add content only if another reader has it pinned.
+        /// Narrows the pin to the given content. A later call may narrow it further. It may add content only if another reader has that
+        /// content pinned.
         /// </summary>
         public void KeepOnly(HeldContent content)
         {
@@ -152,7 +160,7 @@ public sealed class ReaderRegistry
     }
 }
 
-/// <summary>The read pins of the other servers in a shared store.</summary>
+/// <summary>The data that readers on the other servers of a shared store still need.</summary>
 /// <param name="AsOf">The sequence at which the server list was read. Servers that join later cannot read data deleted at or before this sequence.</param>
 /// <param name="Servers">The other servers.</param>
 public sealed record ReadersElsewhere(long AsOf, ImmutableArray<ServerRecord> Servers)

@@ -67,8 +67,8 @@ internal sealed class AzureCredentials : TokenCredential
             return token => application.GetTokenAsync(new TokenRequestContext([scope]), token);
         }
 
-        // Call MSAL directly instead of through ManagedIdentityCredential, which first probes the metadata service for optional features. The
-        // probe can take longer than our timeout, and a failed probe is cached until the process exits.
+        // Call MSAL directly instead of through ManagedIdentityCredential, which first probes the metadata service for optional features.
+        // The probe can take longer than the credential timeout, and a failed probe is cached until the process exits.
         var identity = ManagedIdentityApplicationBuilder
             .Create(environment.FindVariable("AZURE_CLIENT_ID") is { } client ? ManagedIdentityId.WithUserAssignedClientId(client) : ManagedIdentityId.SystemAssigned)
             .Build();

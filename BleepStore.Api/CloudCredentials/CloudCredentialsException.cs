@@ -1,8 +1,9 @@
 namespace BleepStore.Api.CloudCredentials;
 
 /// <summary>
-/// Thrown when credentials cannot be obtained. It derives from <see cref="IOException"/> so that metadata engines and storage backends treat it as an outage
-/// and fail only the current request. It has no inner exception, because they would report the inner exception's message instead.
+/// Thrown when credentials cannot be obtained. It derives from <see cref="IOException"/> so that metadata engines and storage backends
+/// treat it as an outage and fail only the current request. It has no inner exception, because the engines and backends would report that
+/// exception's message instead of this one.
 /// </summary>
 internal sealed class CloudCredentialsException(string message) : IOException(message)
 {

@@ -25,7 +25,8 @@ internal sealed class MinioAssumeRole(
     });
 
     // AWS SDKs require a role ARN, so MinIO's users pass a placeholder. An ARN in one of this server's accounts is never treated as a
-    // placeholder. Otherwise, a mistyped or deleted role would yield the caller's own, possibly broader, permissions.
+    // placeholder. Otherwise, a mistyped or deleted role would give the session the caller's own permissions, which may be broader than the
+    // role's.
     private async ValueTask<bool> NamesLocalRoleAsync(QueryRequest request, CancellationToken cancellationToken)
         => request.Find("RoleArn") is { } arn && IdentityArn.TryParse(arn) is { } parsed && await accounts.FindIdAsync(parsed.Account, cancellationToken) is not null;
 

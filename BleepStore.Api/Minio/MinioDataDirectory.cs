@@ -14,7 +14,8 @@ internal static class MinioDataDirectory
     /// <summary>Returns the configured directory that holds MinIO's data, or null if there is none.</summary>
     public static string? Find(BleepStoreOptions options)
     {
-        // By default, these paths are subdirectories of the data directory, where MinIO would treat them as buckets. Look for MinIO's data in their parents.
+        // By default, these paths are subdirectories of the data directory. MinIO's data would be in the data directory itself, so check
+        // their parents.
         string?[] nested =
         [
             options.Metadata.Engine == MetadataEngine.Local ? options.Metadata.Directory : null,

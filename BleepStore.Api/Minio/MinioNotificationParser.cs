@@ -43,8 +43,8 @@ internal sealed class MinioNotificationParser(DeliverySettings delivery) : IConf
         var target = NotificationTarget.Parse(node.Allow("Id", Queue.ArnElement, "Event", "Filter"), Queue, isStrict: false);
         MinioEventNames.Validate(target.Events);
 
-        // The ARN ends in ID:TYPE. Use ID as the target name. If only TYPE matches a configured target, use TYPE, because an AWS ARN also
-        // has the target name in its last component.
+        // The ARN ends in ID:TYPE. Use ID as the target name, unless only TYPE matches a configured target. That fallback matches AWS ARNs,
+        // whose last component is the target name.
         var parts = target.Arn.Split(':');
         var name = !IsConfigured(parts[4]) && IsConfigured(parts[5]) ? parts[5] : parts[4];
         if (name.Contains('/', StringComparison.Ordinal))

@@ -41,8 +41,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         Add("console:url", _variables.Find("MINIO_BROWSER_REDIRECT_URL"));
         Add("console:s3_url", _variables.Find("MINIO_SERVER_URL"));
 
-        // Ignore a wildcard, because all origins are allowed by default. Setting it explicitly would also enable CORS on a server with
-        // well-known keys, where the default disables CORS.
+        // Ignore a wildcard, because all origins are allowed by default. The default has one exception: CORS is disabled on a server with
+        // well-known keys. An explicit wildcard would override that protection.
         if (_variables.Find("MINIO_API_CORS_ALLOW_ORIGIN") is { } origins && !origins.Value.Split(',', StringSplitOptions.TrimEntries).Contains("*", StringComparer.Ordinal))
         {
             Add("server:cors_default_origins", origins);

@@ -334,7 +334,7 @@ internal sealed class Exchange(HttpContext context, string requestId)
 
     public long BytesSent { get; set; }
 
-    /// <summary>Pins the data that the request reads against garbage collection. Null until the request starts reading.</summary>
+    /// <summary>Keeps garbage collection from deleting the data that the request reads. Null until the request starts reading.</summary>
     public ReaderRegistry.Registration? Reader { get; set; }
 
     /// <summary>The tenant for rate limits and the memory budget. Valid once the caller and the bucket are known.</summary>

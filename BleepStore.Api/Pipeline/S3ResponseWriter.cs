@@ -168,7 +168,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
         var count = 0;
         if (remaining > 0)
         {
-            // Read before sending the headers so that corruption in the first frame produces a proper error response.
+            // Read before sending the headers so that corruption in the first block of data produces a proper error response.
             var first = ArrayPool<byte>.Shared.Rent(FirstBytes);
             try
             {

@@ -90,7 +90,7 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
 /// <summary>The records used to authorize a request.</summary>
 internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Object, BucketRecord? SourceBucket, ObjectRecord? SourceObject)
 {
-    /// <summary>The inline body of <see cref="Object"/>, if loaded.</summary>
+    /// <summary>The data of <see cref="Object"/>, if it is stored in the metadata database and was loaded.</summary>
     public ReadOnlyMemory<byte>? InlineBody { get; init; }
 
     /// <summary>The request body, if authorization required reading it.</summary>

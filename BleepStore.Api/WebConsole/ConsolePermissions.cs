@@ -138,7 +138,8 @@ internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders 
         }
         catch (S3Exception)
         {
-            // Authorization needs details of the actual request. Report the operation as allowed, so that the console shows it.
+            // The decision depends on details of the actual request, which are unknown here. Report the operation as allowed, so that the
+            // console shows it.
             return true;
         }
     }

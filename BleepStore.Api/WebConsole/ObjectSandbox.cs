@@ -40,8 +40,8 @@ internal static partial class ObjectSandbox
     [GeneratedRegex(@"\A(application/pdf|(audio|video)/[a-z0-9-]+)\z", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex ViewerType();
 
-    // Types that are served as plain text instead. The console's Content Security Policy would trust scripts, workers and style sheets from
-    // this origin, and the parts of a multipart response could declare their own types.
+    // Types that are served as plain text instead. Scripts, workers and style sheets are included because the console's Content Security
+    // Policy trusts them if they come from this origin. Multipart types are included because their parts can declare their own types.
     [GeneratedRegex(
         "(java|ecma|j|live)script|text/css|multipart/",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,

@@ -23,7 +23,7 @@ internal static class AzurePublishing
         {
             Parameters =
             {
-                // azd fills in this parameter. When the parameter is present, azd lets this Bicep module create the Container Apps environment.
+                // azd fills in userPrincipalId. Its presence tells azd that this Bicep module creates the Container Apps environment.
                 ["userPrincipalId"] = "",
                 ["accessKey"] = builder.AddSecret("access-key", new() { MinLength = 20, Lower = false, Special = false }),
                 ["secretKey"] = builder.AddSecret("secret-key", new() { MinLength = 40, Special = false }),
@@ -47,8 +47,8 @@ internal static class AzurePublishing
         };
         app.WithOutputsOf(platform, "environmentId", "identityName", "identityClientId", "postgresHost", "blobEndpoint", "vaultUri");
 
-        // azd ignores these two settings and takes the server's environment variables from app.bicep. If another tool deploys the server without
-        // Bicep, the settings make startup fail, so that no store is created on the container's temporary disk.
+        // azd ignores these two settings and takes the server's environment variables from app.bicep. They only matter if another tool
+        // deploys the server without Bicep. They then make startup fail, instead of creating a store on the container's temporary disk.
         return server.WithAnnotation(new DeploymentTargetAnnotation(app))
             .WithSetting("metadata.engine", "postgres")
             .WithSetting("storage.backend", "azure");

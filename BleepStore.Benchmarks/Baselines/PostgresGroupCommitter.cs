@@ -5,8 +5,9 @@ using NpgsqlTypes;
 namespace BleepStore.Benchmarks.Baselines;
 
 /// <summary>
-/// A minimal PostgreSQL group commit baseline for 1 KiB PUTs. Each transaction locks one row, as a single server locks its lane, and
-/// reads the rows to be replaced. It then writes the object rows, bodies, counters and head for all pending requests.
+/// A minimal PostgreSQL group commit baseline for 1 KiB PUTs. Each transaction locks one row, as a BleepStore server locks the row that
+/// records its commits, and reads the rows to be replaced. It then writes the object rows, bodies, counters and the locked row for all
+/// pending requests.
 /// </summary>
 internal sealed class PostgresGroupCommitter : IAsyncDisposable
 {

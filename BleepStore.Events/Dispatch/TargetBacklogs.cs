@@ -71,8 +71,8 @@ internal sealed class TargetBacklogs(IMetadataStore metadata, ImmutableArray<str
         return [];
     }
 
-    // The page counts may include events that have since been delivered, and those could belong to any target. Subtracting all of them from this
-    // target's count gives a lower bound, so a stale count never blocks a write or evicts an event.
+    // Returns a lower bound of the target's backlog, so that a stale count never blocks a write or evicts an event. The page counts may
+    // include events that have since been delivered. Those could belong to any target, so subtract all of them.
     private long PendingOf(int target) => targets.Length == 1 ? _total : _counts[target] - Math.Max(0, _counted - _total);
 
     private async Task CountNewEventsAsync(CancellationToken cancellationToken)

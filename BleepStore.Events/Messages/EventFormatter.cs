@@ -18,8 +18,8 @@ public sealed class EventFormatter(S3EventRecord records)
     public bool UsesCloudEvents { get; init; }
 
     /// <summary>
-    /// Writes S3 notifications in an alternate format if their route has an empty configuration id. If this callback is null, those notifications use
-    /// the AWS format.
+    /// Writes S3 notifications in an alternate format, such as MinIO's. It is used for routes with an empty configuration id. If this
+    /// callback is null, those notifications use the AWS format.
     /// </summary>
     public Action<Utf8JsonWriter, OutboxEvent>? WriteAlternate { get; init; }
 

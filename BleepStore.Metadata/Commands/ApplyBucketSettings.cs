@@ -10,7 +10,10 @@ internal sealed record BucketSettings(bool? Versioning, bool? ObjectLock, Defaul
 {
     public static readonly BucketSettings None = new(Versioning: null, ObjectLock: null, DefaultRetention: null, ImmutableDictionary<string, string?>.Empty);
 
-    /// <summary>Returns the bucket with these settings, except those that would weaken its Object Lock. The result equals the input if nothing changes.</summary>
+    /// <summary>
+    /// Returns the bucket with these settings, omitting any setting that would weaken the bucket's Object Lock. The result equals the input
+    /// if nothing changes.
+    /// </summary>
     public BucketRecord ApplyTo(BucketRecord bucket)
     {
         var configurations = bucket.Configurations;

@@ -3,9 +3,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Counts the next page of a bucket's noncurrent versions and open uploads, and returns the usage so far, or null if the bucket does not exist.
-/// Buckets from an earlier release, a backup or an import need this scan once. Clients can keep writing: their commands update the counters for
-/// rows that the scan has passed and leave the remaining rows to the scan.
+/// Counts the next page of a bucket's noncurrent versions and open uploads, and returns the usage so far, or null if the bucket does not
+/// exist. Buckets from an earlier release, a backup or an import need this scan once. Clients can keep writing meanwhile. A write updates
+/// the counters only if the scan has already passed the changed row; otherwise, the scan counts that row later.
 /// </summary>
 internal sealed record CountUsage(string Bucket, long BucketId) : MetadataCommand<BucketUsage?>
 {

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Removes acknowledged events from the outbox.</summary>
+/// <summary>Removes acknowledged events from the outbox, the queue of undelivered events.</summary>
 public sealed record AcknowledgeEvents : MetadataCommand<bool>
 {
     public required ImmutableArray<(long Sequence, int Ordinal)> Events { get; init; }

@@ -23,8 +23,9 @@ public enum ExpirationKind
 public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0)
 {
     /// <summary>
-    /// For a rule that deletes all versions of a key, the newest version, which matched the rule. The expiration is skipped if the trigger has since
-    /// been replaced or retagged. The trigger itself is removed with <see cref="ExpirationKind.Marker"/>, and only if no other version is left.
+    /// Set only for a rule that deletes all versions of a key. It is the newest version of that key, which matched the rule. The expiration
+    /// is skipped if that version has since been replaced or retagged. That version itself is removed last, with
+    /// <see cref="ExpirationKind.Marker"/>, and only if no other version is left.
     /// </summary>
     public ObjectRecord? Trigger { get; init; }
 }

@@ -3,7 +3,8 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>Deletes a batch of expired results, which were stored so that retried requests could return them. Returns true if more may remain.</summary>
 internal sealed record ForgetExpiredResults : MetadataCommand<bool>
 {
-    // Each unit of Limit covers one operation result and one upload result. Each of those involves three rows: its record, an index row and a conflict guard.
+    // Each unit of Limit deletes up to two results: one from a write and one from a completed upload. Each result changes three rows: its
+    // record, an index row and an optimistic lock.
     private const int RowsPerResult = 6;
 
     public int Limit { get; init; } = 250;

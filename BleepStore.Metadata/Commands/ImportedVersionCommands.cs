@@ -60,7 +60,8 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
             current = transaction.FindObject(BucketId, Version.Key);
         }
 
-        // The old version is already removed, so this insertion must succeed. Check() has ruled out every reason to reject it.
+        // If an old version was being replaced, it is already removed, so this insertion must not fail. Check() has ruled out every reason
+        // to reject it.
         return new RestoreVersion
         {
             Time = Time,
@@ -116,7 +117,7 @@ internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
     /// <summary>The version as the caller read it.</summary>
     public required ObjectRecord Expected { get; init; }
 
-    /// <summary>Supplies the new tags, ACL, lock and import mark. Null removes the version.</summary>
+    /// <summary>A record with the new tags, ACL, lock and <see cref="ObjectRecord.ImportMark"/>, or null to remove the version.</summary>
     public required ObjectRecord? Changed { get; init; }
 
     public override bool FreesSpace => Changed is null;

@@ -70,8 +70,8 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
         if (Retry is not null && transaction.FindOperation(Retry.Id) is { } remembered
             && remembered.Fingerprint.Span.SequenceEqual(Retry.Fingerprint.Span))
         {
-            // This is a retry of a write that already succeeded, so the object keeps the first attempt's data.
-            // Discard this attempt's blobs unless they already belong to an object. They do if this exact command was applied before.
+            // This is a retry of a write that already succeeded, so the object keeps the first attempt's data. Discard this attempt's
+            // blobs. The exception is a blob that already belongs to an object, which happens if this exact command was applied before.
             foreach (var segment in Object.Segments)
             {
                 if (segment.Kind != SegmentKind.Inline && transaction.FindBlobOwner(segment.BlobId) is null)
@@ -109,8 +109,8 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>
-/// Checks whether an earlier attempt of a conditional write succeeded. If so, the caller must read the retry's body instead of rejecting the retry
-/// because its condition now fails. Read-only.
+/// Checks whether an earlier attempt of a conditional write succeeded. If so, the condition no longer holds, but the caller must read the
+/// retry's body instead of rejecting it. Read-only.
 /// </summary>
 public sealed record RecallOperation : MetadataCommand<bool>
 {

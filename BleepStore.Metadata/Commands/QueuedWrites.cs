@@ -6,8 +6,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Stores writes that were accepted but have not run yet. Each is saved as a <see cref="RememberedOperation"/>, whose fingerprint field holds the
-/// serialized command until the write runs.
+/// Stores writes that were accepted but have not run yet. Each is saved as a <see cref="RememberedOperation"/>, the record that normally
+/// holds a write's result. Until the write runs, the record's fingerprint field holds the serialized command.
 /// </summary>
 internal static class QueuedWrites
 {
@@ -38,8 +38,8 @@ internal static class QueuedWrites
 }
 
 /// <summary>
-/// Queues a write for later execution. Idempotent for the same id. Returns false if the bucket has a quota: the write is queued, but the quota
-/// may still reject it when it runs.
+/// Queues a write for later execution. Idempotent for the same id. The write is always queued. The result is false if the bucket has a
+/// quota, which may still reject the write when it runs.
 /// </summary>
 public sealed record EnqueueWrite : MetadataCommand<bool>
 {

@@ -13,8 +13,8 @@ internal enum RestoreMode
     NewVersion,
 
     /// <summary>
-    /// Replaces the corrupt data of the existing version with the same content and order (position in the object's history). Its Object Lock settings,
-    /// tags and ACL are unchanged.
+    /// Replaces the corrupt data of an existing version that has the same content and the same position in the object's history. The
+    /// version's Object Lock settings, tags and ACL are unchanged.
     /// </summary>
     Repair,
 }

@@ -14,8 +14,8 @@ internal sealed record UpdateImportState : MetadataCommand<bool>
     public required uint ExpectedBoot { get; init; }
 
     /// <summary>
-    /// The exported store's id for an unused database to adopt, or null to keep the current id. The id and the import state change in one
-    /// transaction, so a crash cannot leave an empty database that has the exported store's id.
+    /// The id that an unused database adopts from the exported store, or null to keep the current id. The id changes in the same
+    /// transaction as the import state. Otherwise, a crash could leave an empty database that looks like the exported store.
     /// </summary>
     public string? StoreId { get; init; }
 

@@ -23,21 +23,24 @@ internal static class UsageSteps
             : transaction.FindVersion(bucket.BucketId, key, ObjectRecord.NullVersion));
     }
 
-    /// <summary>Inserts and counts a noncurrent version or delete marker. The key must not have a noncurrent version of the same order.</summary>
+    /// <summary>
+    /// Inserts a noncurrent version or delete marker and updates the usage counters. The key must not have a noncurrent version with the
+    /// same <see cref="ObjectRecord.Order"/>.
+    /// </summary>
     public static void AddNoncurrent(this IMetadataTransaction transaction, long bucketId, ObjectRecord version)
     {
         transaction.PutVersion(bucketId, version);
         transaction.CountNoncurrent(bucketId, version, 1);
     }
 
-    /// <summary>Deletes the row of a noncurrent version or delete marker and stops counting it.</summary>
+    /// <summary>Deletes the row of a noncurrent version or delete marker and updates the usage counters.</summary>
     public static void RemoveNoncurrent(this IMetadataTransaction transaction, long bucketId, ObjectRecord version)
     {
         transaction.DeleteVersion(bucketId, version);
         transaction.CountNoncurrent(bucketId, version, -1);
     }
 
-    /// <summary>Deletes the row of an open upload and stops counting the upload and its parts.</summary>
+    /// <summary>Deletes the row of an open upload and subtracts the upload and its parts from the usage counters.</summary>
     public static void CloseUpload(this IMetadataTransaction transaction, UploadRecord upload, long partBytes)
     {
         transaction.DeleteUpload(upload);

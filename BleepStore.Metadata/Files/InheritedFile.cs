@@ -6,8 +6,8 @@ namespace BleepStore.Metadata.Files;
 /// the disk. Those pages are marked clean, so a later sync does not write them.
 /// </summary>
 /// <remarks>
-/// Rewriting the data in place is not enough. On ext4, a block whose first write failed stays marked as unwritten, and data written through the old
-/// pages reads as zeros after a power loss.
+/// Rewriting the data in place is not enough. On ext4, a block whose first write failed stays marked as unwritten. Data that is later
+/// written to that block through the cached pages reads as zeros after a power loss.
 /// </remarks>
 internal static class InheritedFile
 {

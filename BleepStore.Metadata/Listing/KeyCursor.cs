@@ -15,7 +15,7 @@ internal readonly record struct KeyBound(KeyBoundKind Kind, string Key, string U
     /// <summary>Starts at a key, inclusive.</summary>
     public static KeyBound At(string key) => new(KeyBoundKind.At, key);
 
-    /// <summary>Starts at the key's newest version with an order below the given one.</summary>
+    /// <summary>Starts at the key's newest version that is older than the given order (unique write timestamp).</summary>
     public static KeyBound Below(string key, long order) => new(KeyBoundKind.At, key, BelowOrder: order);
 
     /// <summary>Starts after all rows of a key.</summary>

@@ -54,7 +54,8 @@ internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor
             _hasObject = objects.MoveNext();
         }
 
-        // If the last version on the previous page has since been deleted, the next version may now be the latest.
+        // Check whether the key still has a newer version. If the versions on the previous page have since been deleted, the next one is
+        // now the latest.
         hasNewer = hasNewer
             || (versions.Seek(KeyBound.At(bound.Key)) && versions.Key == bound.Key && versions.Current.Order >= bound.BelowOrder);
         _hasVersion = versions.Seek(bound);

@@ -46,7 +46,7 @@ internal sealed record MemoryState
     /// <summary>Idempotency records by hex-encoded id.</summary>
     public OrderedMap<string, RememberedOperation> Operations { get; init; } = new(KeyOrder.Instance, _ => 256);
 
-    /// <summary>Idempotency records by order.</summary>
+    /// <summary>The idempotency records, sorted by timestamp.</summary>
     public OrderedMap<(long Number, string Text), string> OperationsByOrder { get; init; } = new(NumberTextOrder.Instance, None);
 
     public OrderedMap<UInt128, BlobOwner> BlobOwners { get; init; } =
@@ -96,7 +96,7 @@ internal sealed record MemoryState
     public ObjectRecord? FindVersion(long bucketId, string key, string versionId)
         => VersionOrders.TryFind(new RowKey(bucketId, key, versionId), out var order) ? FindVersion(bucketId, key, order) : null;
 
-    /// <summary>A noncurrent version or delete marker by its order.</summary>
+    /// <summary>Finds a noncurrent version or delete marker by its order (unique write timestamp).</summary>
     public ObjectRecord? FindVersion(long bucketId, string key, long order) => Versions.Find(RowKey.OfVersion(bucketId, key, order));
 
     /// <summary>The newest noncurrent version or delete marker of a key.</summary>

@@ -70,13 +70,13 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
         => mask == name || (mask.EndsWith(":*", StringComparison.Ordinal) && name.AsSpan().StartsWith(mask.AsSpan(0, mask.Length - 1), StringComparison.Ordinal));
 }
 
-/// <summary>An event that waits in the outbox until its target has acknowledged it.</summary>
+/// <summary>An event that waits in the outbox (the queue of undelivered events) until its target has acknowledged it.</summary>
 /// <param name="Sequence">Sequence of the command that caused it.</param>
 /// <param name="Ordinal">Distinguishes events of one command.</param>
 /// <param name="Intent">The event details supplied by the request handler.</param>
 /// <param name="Bucket">Name of the bucket.</param>
 /// <param name="Key">Key of the object; empty for a bucket event.</param>
-/// <param name="Order">The order of the object version, used as the event sequencer.</param>
+/// <param name="Order">The object version's unique write timestamp, used as the event sequencer.</param>
 /// <param name="VersionId">Version id of the object.</param>
 /// <param name="Size">Size of the object in bytes.</param>
 /// <param name="ETag">ETag of the object, without quotes.</param>

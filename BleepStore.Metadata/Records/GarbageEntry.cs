@@ -16,7 +16,7 @@ public enum GarbageKind
     Bucket = 4,
 }
 
-/// <summary>Unreferenced data that can be deleted once no reader has it pinned.</summary>
+/// <summary>Unreferenced data that can be deleted once no reader is using it.</summary>
 /// <param name="Sequence">The sequence number of the command that deleted the data. Collection waits for readers that registered before that command.</param>
 /// <param name="Ordinal">Distinguishes rows of one command.</param>
 /// <param name="Segment">The segment, for <see cref="GarbageKind.Segment"/>.</param>

@@ -11,7 +11,7 @@ public enum SegmentKind
 }
 
 /// <summary>A contiguous piece of an object's data. Each segment belongs to exactly one object version or part.</summary>
-/// <param name="Kind">Blob or inline.</param>
+/// <param name="Kind">Whether the data is stored as a blob or inline (in the metadata).</param>
 /// <param name="BlobId">The 16 bytes of the blob id as a number.</param>
 /// <param name="Backend">The storage backend name. Startup fails if that backend is not configured.</param>
 /// <param name="Locator">A backend-specific location, or empty if the id is sufficient.</param>
@@ -20,8 +20,8 @@ public enum SegmentKind
 public sealed record Segment(SegmentKind Kind, UInt128 BlobId, string Backend, string Locator, long Length, long StoredLength)
 {
     /// <summary>
-    /// The key derivation salt, the key commitment (which detects a wrong encryption key) and, after a bucket restore, the original blob ID. Empty if
-    /// the segment is unencrypted.
+    /// The key derivation salt, followed by a value that detects a wrong encryption key. After a bucket restore, the original blob ID is
+    /// appended. Empty if the segment is unencrypted.
     /// </summary>
     public ReadOnlyMemory<byte> KeySalt { get; init; }
 }

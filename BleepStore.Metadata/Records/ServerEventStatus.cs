@@ -3,9 +3,13 @@ using System.Collections.Immutable;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The event delivery state that a server shares with the other servers in its heartbeat.</summary>
-/// <param name="LiveTarget">While a client streams events from this server, the target name under which all events are queued for it; otherwise null.</param>
+/// <param name="LiveTarget">
+/// The name of a temporary event target that exists while a client streams events from this server, or null. All servers queue every event
+/// for that target.
+/// </param>
 /// <param name="Redrives">
-/// How many times this server has requeued dead letters. The server that delivers events rescans the event queue when the number changes.
+/// How many times this server has requeued dead letters (events that could not be delivered). The server that delivers events rescans the
+/// event queue when the number changes.
 /// </param>
 /// <param name="Targets">The state of each target, if this server delivers the events.</param>
 public sealed record ServerEventStatus(string? LiveTarget, long Redrives, ImmutableArray<EventTargetStatus> Targets);

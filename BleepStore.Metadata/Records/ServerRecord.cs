@@ -25,10 +25,10 @@ public sealed record ServerRecord
     /// </summary>
     public long OldestSequence { get; init; }
 
-    /// <summary>The blobs that the server's readers have pinned against garbage collection.</summary>
+    /// <summary>The blobs that the server's readers are using. Garbage collection must keep them.</summary>
     public ImmutableArray<UInt128> HeldBlobs { get; init; } = [];
 
-    /// <summary>The uploads pinned by the server's readers.</summary>
+    /// <summary>The completed uploads whose parts the server's readers are using.</summary>
     public ImmutableArray<string> HeldUploads { get; init; } = [];
 
     /// <summary>The server's event delivery state, or null if it has nothing to report.</summary>

@@ -19,6 +19,6 @@ internal sealed record UsageCounters(long NoncurrentVersions = 0, long Uploads =
 }
 
 /// <summary>A position in a scan that visits a bucket's noncurrent versions and then its open uploads.</summary>
-/// <param name="Order">The order of the last version counted.</param>
+/// <param name="Order">The <see cref="ObjectRecord.Order"/> of the last version counted.</param>
 /// <param name="UploadId">The last upload counted, or null while the scan is visiting versions.</param>
 internal sealed record UsageCursor(string Key, long Order, string? UploadId = null);

@@ -26,8 +26,8 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     private long? _contendedAt;
 
     /// <summary>
-    /// True if the next commit should only publish a reservation, without any commands. Other processes rewrite lane rows that look idle,
-    /// which cancels the commit in flight. Without a reservation, a slow batch could be canceled every time.
+    /// True if the next commit should only publish a reservation, without any commands. Other processes rewrite a lane row when they cannot
+    /// wait for its next commit, which cancels the commit in flight. Without a reservation, a slow batch could be canceled every time.
     /// </summary>
     public bool MustAnnounce => _conflicts > ConflictsBeforeReserving && view.Own.Value.Reservation is null;
 

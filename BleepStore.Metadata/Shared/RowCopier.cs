@@ -3,9 +3,9 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the control row, and
-/// from then on every commit adds the keys of its changed rows to a change log. After copying all rows, the copier rereads the changed rows in rounds
-/// until few changes remain. It then briefly pauses writers while it copies the last changes.
+/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the <see cref="ControlRow"/>, which
+/// every writer reads. From then on, every commit adds the keys of its changed rows to a change log. After copying all rows, the copier
+/// rereads the changed rows in rounds until few changes remain. It then briefly pauses writers while it copies the last changes.
 /// </summary>
 #pragma warning disable CA1001 // The caller owns and disposes the copy.
 internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStoreRetryPolicy retries, TimeProvider time, long id)
@@ -87,9 +87,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     }
 
     /// <summary>
-    /// Copies a format 1 store without writing to it. Registering the copier would create the control row from the head's current totals.
-    /// Servers of the earlier release would keep changing those totals, so the later migration would start from outdated values. No change
-    /// log is needed: every format 1 commit changes the head, so the copy is consistent if the head stayed the same.
+    /// Copies a format 1 store without writing to it. In that format, every commit updates the store-wide totals in the head row, so the
+    /// copy is consistent if that row stayed the same. The copier must not register: that would create the control row from the current
+    /// totals, and the later migration would continue from those outdated values.
     /// </summary>
     private async ValueTask CopyUnmigratedAsync(CancellationToken cancellationToken)
     {

@@ -23,7 +23,9 @@ public enum SnapshotRowKind
     ManifestChunk = 10,
     CompletedUpload = 11,
 
-    /// <summary>The final row, which holds the highest version order (unique write timestamp) and the highest bucket id.</summary>
+    /// <summary>
+    /// The final row, which holds the highest version order (the unique write timestamp that sorts versions) and the highest bucket id.
+    /// </summary>
     Numbers = 12,
 }
 
@@ -49,7 +51,7 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
     };
 }
 
-/// <summary>High-water marks that prevent a restored store from reusing orders and bucket ids.</summary>
-/// <param name="LastOrder">Largest order of a version.</param>
+/// <summary>The highest version timestamp (order) and bucket id. They keep a restored store from reusing either.</summary>
+/// <param name="LastOrder">The highest <see cref="ObjectRecord.Order"/> of any version.</param>
 /// <param name="LastBucketId">Largest bucket id.</param>
 public sealed record SnapshotNumbers(long LastOrder, long LastBucketId);

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// Gradually fills a file with random bytes on a background thread. The file starts with its own inode number, so a copy of the file can be
-/// recognized. A copy may share blocks with the original and therefore reserve no space.
+/// Gradually fills a file with random bytes on a background thread. The file starts with its own inode number, which reveals whether it is
+/// a copy. That matters because a copy may share blocks with the original and therefore reserve no space.
 /// </summary>
 internal sealed class SpaceFiller : IDisposable
 {

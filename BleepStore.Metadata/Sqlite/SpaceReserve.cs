@@ -16,7 +16,9 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     private SpaceFiller? _filler;
     private volatile bool _isMissing;
 
-    /// <summary>Whether the reserve is released for lack of space. In this state, only commands that free space may run.</summary>
+    /// <summary>
+    /// Whether the reserve file is absent because the disk is full. In this state, only commands that free space may run.
+    /// </summary>
     public bool IsMissing => _isMissing;
 
     /// <summary>The space needed to restore the reserve, or 0 if it exists.</summary>

@@ -231,7 +231,7 @@ internal sealed class SqliteCommitter
         return error;
     }
 
-    /// <summary>Vacuums free pages and checkpoints the WAL, then restores the reserve if space allows.</summary>
+    /// <summary>Vacuums free pages and checkpoints the WAL, then recreates the reserve file if space allows.</summary>
     private void RecoverSpace()
     {
         BetweenBatches(() =>

@@ -43,7 +43,10 @@ public sealed partial class SqliteMetadataStore
     }
 
     /// <inheritdoc/>
-    /// <remarks>Also verifies the order of keys and the indexes, which can be wrong in a file that was corrupt before it had checksums.</remarks>
+    /// <remarks>
+    /// Also verifies the key order and the indexes. Checksums do not reveal such errors if the file was already corrupt when they were
+    /// added.
+    /// </remarks>
     public ValueTask VerifyAsync(CancellationToken cancellationToken) => VerifyAsync("PRAGMA integrity_check(1)", cancellationToken);
 
     private async ValueTask VerifyAsync(string pragma, CancellationToken cancellationToken)

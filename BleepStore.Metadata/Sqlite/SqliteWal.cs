@@ -5,13 +5,15 @@ namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>Detects a missing write-ahead log (WAL) and makes the WAL durable after a crash.</summary>
 /// <remarks>
-/// A database copied without its WAL looks valid but is stale or empty. To detect this, a "WAL needed" flag is set before each checkpoint, so the
-/// checkpoint writes the flag to the main file. The next commit clears the flag, and that commit stays in the WAL. The flag therefore appears set
-/// only if the main file is read without its WAL. A full checkpoint by any program copies the clearing commit to the main file, which then no longer
-/// needs the WAL.
+/// A database copied without its WAL looks valid but is stale or empty. To detect this, a "WAL needed" flag is set before each checkpoint,
+/// which copies the flag to the main file. The next commit clears the flag, but that change stays in the WAL. The flag therefore appears
+/// set only if the main file is read without its WAL. If any program runs a full checkpoint, the cleared flag reaches the main file, which
+/// then no longer needs the WAL.
 /// </remarks>
 /// <param name="database">The writer connection.</param>
-/// <param name="isMarked">Whether the flag is set in the main file. The commit that cleared it may have been lost.</param>
+/// <param name="isMarked">
+/// Whether the flag is set in the main file. If so, it must be cleared again, because a crash may have lost the commit that cleared it.
+/// </param>
 internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
 {
     /// <summary>SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE.</summary>

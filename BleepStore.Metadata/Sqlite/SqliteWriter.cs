@@ -143,7 +143,8 @@ internal sealed class SqliteWriter : IDisposable
         _checkpointThreshold = Math.Min(Math.Max(due, MinCheckpointPages), _softLimitPages);
     }
 
-    // Leaves the "WAL needed" flag set in the main file and cleared in the WAL. If the main file already has the flag, no checkpoint is needed.
+    // Sets the "WAL needed" flag, which reveals a database copied without its WAL (see SqliteWal). The flag ends up set in the main file
+    // and cleared in the WAL. If the main file already has the flag, no checkpoint is needed.
     private void MarkDatabase(bool isMarked)
     {
         try

@@ -85,7 +85,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
         }
     }
 
-    /// <summary>Durably claims the location for this store and boot. Call this before writing blobs.</summary>
+    /// <summary>Durably claims the location for this store and boot (server run). Call this before writing blobs.</summary>
     /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
     /// <exception cref="ForeignStoreException">The location belongs to another store. Nothing was changed.</exception>
@@ -226,8 +226,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return;
         }
 
-        // If an upload's name is its S3 key, the name has no boot number to show which server run started it. Treat such an upload as abandoned once
-        // it is old enough.
+        // With "naming: key", an upload is named after its S3 key, so the name does not show which server run started it. Treat such an
+        // upload as abandoned once it is old enough.
         var cutoff = _time.GetUtcNow() - MaxUploadAge;
         await _calls.WaitForInFlightRequestsAsync(cancellationToken);
         string? next = null;
@@ -275,7 +275,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoredBlob> CopyWholeAsync(StoredBlob source, BlobAddress address, CancellationToken cancellationToken)
     {
-        // Other programs cannot read data with embedded checksums, so a copy of such data always uses the blob id as its name, never the S3 key.
+        // Only plain data is stored under its S3 key. Data with embedded checksums is named by its blob id, because other programs could
+        // not read it anyway.
         var locator = ObjectLocator.Of(source);
         var target = locator.Format is PlainFormat ? TargetOf(address) : new NewObject(address.Id.ToString());
         try

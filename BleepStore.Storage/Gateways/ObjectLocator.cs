@@ -1,10 +1,13 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Maps a blob to its provider object. The text form is stored in the metadata and has three variants. An empty string means that the blob
-/// id is both the object name and the seed of the checksums embedded in the data. A string of 32 hex digits is a seed that differs from the
-/// blob id. In <c>v1|version|form|name</c>, <c>version</c> is the provider's version id, <c>form</c> is the seed (or, for data without
-/// embedded checksums, <c>=</c> followed by Base64 checksums), and <c>name</c> is the object name if it differs from the blob id.
+/// Maps a blob to its provider object. The text form is stored in the metadata and has three variants:
+/// <list type="bullet">
+/// <item>Empty: the blob id is both the object name and the seed of the checksums embedded in the data.</item>
+/// <item>32 hex digits: the blob id is the object name, and these digits are the seed.</item>
+/// <item><c>v1|version|form|name</c>: <c>version</c> is the provider's version id. <c>form</c> is the seed or, for data without embedded
+/// checksums, <c>=</c> followed by the checksums in Base64. <c>name</c> is the object name if it differs from the blob id.</item>
+/// </list>
 /// </summary>
 /// <param name="Object">The object's name and version.</param>
 /// <param name="Format">The format of the object's data.</param>

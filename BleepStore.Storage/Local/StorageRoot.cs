@@ -108,7 +108,7 @@ public sealed class StorageRoot : IDisposable
         }
     }
 
-    /// <summary>Durably claims the root for this store and boot. Call this before writing blobs.</summary>
+    /// <summary>Durably claims the root for this store and boot (server run). Call this before writing blobs.</summary>
     /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
     /// <exception cref="ForeignStoreException">The root belongs to another store; nothing was changed.</exception>

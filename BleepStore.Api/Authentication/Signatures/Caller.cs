@@ -69,8 +69,8 @@ internal abstract record Caller
         public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
         /// <summary>
-        /// Returns true if the caller signed with an expiring key that belongs to the given user or account root. Such a caller must not create or
-        /// edit that identity's keys, because those keys could keep working after the caller's key expires.
+        /// Returns true if the caller signed with an expiring key of the given user or account root. Such a caller must not create or edit
+        /// that identity's keys. Otherwise, it could give itself access that outlasts its own key.
         /// </summary>
         /// <param name="user">A user in the caller's account, or null for the account root.</param>
         public bool IsExpiringKeyOf(string? user) => IsExpiringKey && string.Equals(User, user, StringComparison.OrdinalIgnoreCase);

@@ -47,7 +47,8 @@ internal static class SignedHeaderList
 
         if (missing is not null)
         {
-            // For a presigned URL, S3 omits x-amz-content-sha256 from this error. Keep that header only if the list would be empty without it.
+            // For a presigned URL, S3 omits x-amz-content-sha256 from the unsigned headers that this error lists. List that header only if
+            // it is the only unsigned one.
             if (isPresigned && missing.Count > 1)
             {
                 missing.Remove(PayloadDeclaration.HeaderName);

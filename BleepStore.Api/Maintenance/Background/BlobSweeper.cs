@@ -26,8 +26,8 @@ internal sealed partial class BlobSweeper(
     private (uint OldestBoot, long Timestamp)? _lastUploadCleanup;
 
     /// <summary>
-    /// Runs one pass and returns the number of blobs deleted. The storage is listed only after a boot (one run of a server) has ended
-    /// without a <see cref="CleanShutdown"/> record, or after a quarantine has expired.
+    /// Runs one pass and returns the number of blobs deleted. Listing the storage is expensive, so it happens in only two cases: a server
+    /// run (boot) has ended without a <see cref="CleanShutdown"/> record, or a quarantine has expired.
     /// </summary>
     public async ValueTask<int> SweepAsync(CancellationToken cancellationToken)
     {
@@ -51,8 +51,8 @@ internal sealed partial class BlobSweeper(
         var due = history.Unswept.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value, now)).ToDictionary();
         if (time.GetUtcNow() - now.Earliest > MaxClockLead)
         {
-            // This server's clock is ahead. Cloud storage backends use it to compute the age of unfinished uploads and could remove recent ones.
-            // Skip the pass until the clock is corrected.
+            // This server's clock is ahead. Cloud storage backends use that clock to compute the age of unfinished uploads and could remove
+            // recent ones. Skip the pass until the clock is corrected.
             return 0;
         }
 

@@ -21,7 +21,7 @@ internal sealed record UnsweptBoot(NodeBoot Boot, DateTimeOffset? QuarantinedAt)
     private static string PropertyOf(uint boot) => $"quarantine/{boot}";
 }
 
-/// <summary>A snapshot of which boots are running and which have ended without being swept.</summary>
+/// <summary>A snapshot of which boots are running, and which have ended but have not been cleaned of orphans (swept).</summary>
 internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictionary<uint, UnsweptBoot> Unswept)
 {
     public static async ValueTask<BootHistory> ReadAsync(IMetadataStore metadata, NodeBoot current, CancellationToken cancellationToken)
@@ -40,6 +40,9 @@ internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictiona
         return new BootHistory(running, unswept);
     }
 
-    /// <summary>Returns the ended boot that wrote a blob. Null means that the blob may belong to another copy of the metadata.</summary>
+    /// <summary>
+    /// Returns the ended boot that wrote a blob. Returns null if there is none, which means that the blob may belong to another copy of the
+    /// metadata.
+    /// </summary>
     public UnsweptBoot? FindWriter(BlobId blob) => Unswept.GetValueOrDefault(blob.Boot) is { } writer && writer.Boot.Wrote(blob) ? writer : null;
 }

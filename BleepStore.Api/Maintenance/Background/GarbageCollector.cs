@@ -58,7 +58,7 @@ internal sealed partial class GarbageCollector(
 
             var graceLimit = await _grace.GetLimitAsync(cancellationToken);
 
-            // The order of these reads matters; see ReaderRegistry.
+            // Keep these reads in this order, or a concurrent reader could be missed. ReaderRegistry explains why.
             var published = metadata.PublishedSequence;
             var upTo = Math.Min(readers.Oldest(published), graceLimit);
             var held = readers.Held();

@@ -40,7 +40,8 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
     }
 
     /// <summary>
-    /// Returns false if the blob no longer exists, as when it was garbage collected after being listed. A corrupt blob counts as present.
+    /// Returns false if the blob no longer exists, for example because it was garbage collected after being listed. A corrupt blob counts
+    /// as present.
     /// </summary>
     public static async ValueTask<bool> ExistsAsync(IObjectStorage storage, StoredBlob blob, CancellationToken cancellationToken)
     {

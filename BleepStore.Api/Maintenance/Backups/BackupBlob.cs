@@ -10,12 +10,13 @@ namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>A blob that a snapshot references.</summary>
 /// <param name="Key">
-/// Identifies the blob within the backup. It is a hash of the blob ID, length, ETag and encryption salt. The blob ID alone is not unique, because
-/// earlier releases reused IDs after a store was restored from an older copy. In snapshot format 1, the key is the blob ID.
+/// Identifies the blob within the backup. It is a hash of the blob ID, length, ETag and encryption salt. The blob ID alone is not unique:
+/// in earlier releases, a store that was restored from an older copy reused IDs. In snapshot format 1, the key is the blob ID.
 /// </param>
 /// <param name="Length">The size in bytes; for encrypted data, the size of the ciphertext.</param>
 /// <param name="Md5">
-/// The expected digest in hex. In format 1, a mismatch reveals another object's data stored under the same blob ID. Empty if there is nothing to compare.
+/// The expected digest in hex, or empty if there is nothing to compare. Snapshot format 1 needs it to detect that another object's data is
+/// stored under the same blob ID.
 /// </param>
 internal readonly record struct BackupBlob(UInt128 Key, BlobId Id, long Length, string Md5)
 {

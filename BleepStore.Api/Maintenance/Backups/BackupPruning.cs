@@ -65,7 +65,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         var sparse = new List<CatalogPack>();
         foreach (var pack in catalog.Packs.Where(pack => !BackupLayout.IsNewerThan(pack.File.Name, latest)))
         {
-            // Keep a corrupt pack if a snapshot is incomplete, because the pack may hold what is left of that snapshot's data.
+            // Keep a corrupt pack if any snapshot is missing data, because the pack may hold the only remains of that data.
             if ((!pack.HasIndex || pack.IsIntact == false) && plan.Incomplete.Count > 0)
             {
                 continue;

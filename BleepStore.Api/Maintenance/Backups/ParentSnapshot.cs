@@ -8,7 +8,10 @@ internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? mani
 {
     private long _lost;
 
-    /// <summary>The parent's chunks (metadata files) by hash. Rewriting a corrupt chunk under the same name repairs every snapshot that shares it.</summary>
+    /// <summary>
+    /// The parent's chunks (metadata files) by hash. A corrupt chunk is rewritten under the same name, which repairs every snapshot that
+    /// shares it.
+    /// </summary>
     public Dictionary<string, (MetadataChunk Chunk, bool IsIntact)> Chunks { get; } = [];
 
     public async Task LoadAsync(CancellationToken cancellationToken)

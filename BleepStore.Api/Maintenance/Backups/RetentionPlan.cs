@@ -133,8 +133,9 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     }
 
     /// <summary>
-    /// Verifies the data of the oldest kept snapshot before earlier snapshots are removed. Only packs (files of object data) newer than the
-    /// snapshot <paramref name="oldest"/> are read. Corruption in an older pack affects the earlier snapshots too, so keeping them would not help.
+    /// Verifies the data of the oldest snapshot that will be kept, before the snapshots that precede it are removed. Only packs (files of
+    /// object data) that were written after the snapshot <paramref name="oldest"/> are read. An older pack is shared with the snapshots
+    /// being removed, so keeping them would not help if it were corrupt.
     /// </summary>
     private async Task<bool> VerifyNewDataAsync(SnapshotManifest manifest, string oldest, CancellationToken cancellationToken)
     {

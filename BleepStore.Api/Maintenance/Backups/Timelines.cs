@@ -12,7 +12,10 @@ internal static class Timelines
     /// <summary>The timeline of a target's first snapshot. Later timelines are named after their first snapshot.</summary>
     public const string First = "main";
 
-    /// <summary>Finds the latest snapshot of the timeline that the store continues. Returns null if the store needs a new timeline.</summary>
+    /// <summary>
+    /// Finds the snapshot that the store's next backup builds on: the latest one in the store's timeline. Returns null if the store needs a
+    /// new timeline.
+    /// </summary>
     public static async Task<SnapshotManifest?> FindParentAsync(
         BackupRepository repository, IMetadataStore metadata, string location, CancellationToken cancellationToken)
     {

@@ -20,7 +20,7 @@ internal sealed record LiveEvent(ImmutableArray<OutboxEvent> Rows, ReadOnlyMemor
 /// </summary>
 internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, NodeBoot boot)
 {
-    /// <summary>The metric label of live targets, and the target name that earlier releases stored.</summary>
+    /// <summary>The metric label for all live targets. Earlier releases also used it as the target's name.</summary>
     public const string Name = "live";
 
     // A subscriber that falls behind by more than this many events loses the oldest ones.

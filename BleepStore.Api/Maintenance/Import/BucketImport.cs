@@ -36,8 +36,8 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         var import = new BucketImport(run, mapping, source, target, await ApplyAsync(settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal), checkpoint: null));
         await import.CopyAsync(cancellationToken);
 
-        // Save no checkpoint if some missing versions could not be confirmed as local deletions. A checkpoint would count them as imported,
-        // and later runs would report success without copying them.
+        // Save no checkpoint if a version is missing from the target and it is unknown whether it was deleted locally. A checkpoint would
+        // count that version as imported, and later runs would report success without copying it.
         await ApplyAsync([], import._hasUnconfirmedDeletions ? null : import._ledger.ToCheckpoint(scope));
         return async () =>
         {
@@ -106,8 +106,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             return;
         }
 
-        // The first pass skipped missing versions that may have been deleted locally. Only now, after all keys were seen, can the ledger confirm
-        // those deletions. The second pass copies or reports each skipped version.
+        // The first pass skipped versions that are missing from the target, because they may have been deleted locally. The ledger
+        // (ImportLedger) can confirm such deletions only after it has seen all keys. The second pass now copies or reports each skipped
+        // version.
         var (isConfirmed, recopies) = (_ledger.IsConfirmed, _ledger.HasLateVersions);
         await run.ForEachKeyAsync(PlanAsync(cancellationToken), async plan =>
         {
@@ -206,7 +207,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
         catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
         {
-            // Mark the import as incomplete. The copy may lack a lock or a tag that protects it from a lifecycle rule.
+            // Mark the import as incomplete. The imported version may lack a lock or a tag that protects it from a lifecycle rule.
             _isIncomplete = true;
             _progress.NotPreserved(Subject(version.Source), $"The copy could not be brought up to date. {ImportRetries.Describe(e)}");
         }

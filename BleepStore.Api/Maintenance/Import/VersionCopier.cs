@@ -42,8 +42,8 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
             return (ImportCount.Present, losses);
         }
 
-        // Copy the version again if its headers or encryption changed. Also recopy a null version that has no import mark: an earlier release
-        // copied it and dropped its headers and encryption.
+        // Copy the version again if its headers or encryption changed. Also recopy a null version that has no import mark (the record of
+        // what an import wrote). An earlier release copied such a version without its headers and encryption.
         if (stored is null ? plan.Source.VersionId == ObjectRecord.NullVersion : stored.Content != wanted.Content)
         {
             return (ImportCount.Copied, isDryRun ? losses : await CopyAsync(plan, cancellationToken));
@@ -162,12 +162,16 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         }
     }
 
-    /// <summary>Returns whether the source serves the object's parts under the numbers 1 to <paramref name="parts"/>, or null if it serves no parts.</summary>
+    /// <summary>
+    /// Returns whether the source's parts of the object are numbered 1 to <paramref name="parts"/>. Returns null if the source does not
+    /// serve individual parts.
+    /// </summary>
     private async Task<bool?> HasPartsAsync(RemoteVersion version, int parts, CancellationToken cancellationToken)
     {
         try
         {
-            // Part numbers can have gaps. If they do, the last number is either missing or not the end of the object.
+            // Part numbers can have gaps. To check, request the part whose number equals the part count. With gaps, that part is missing or
+            // does not end the object.
             var (response, headers) = await retries.RunAsync(() => source.OpenAsync(HttpMethod.Head, version, parts, cancellationToken), cancellationToken);
             response.Dispose();
             var end = string.Create(CultureInfo.InvariantCulture, $"-{version.Size - 1}/{version.Size}");

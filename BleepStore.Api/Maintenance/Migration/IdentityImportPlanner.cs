@@ -74,8 +74,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     {
         var name = $"{identity.AccountId}/{identity.Name}";
 
-        // A user lists only the access keys that exist after the import. An account root keeps its full list, which startup uses to find
-        // the root account.
+        // For a user, list only the access keys that exist after the import. For an account root, keep the full list, because startup uses
+        // it to find the root account.
         var keys = identity.AccessKeys.Union((pair.Stored?.Record as IdentityRecord)?.AccessKeys ?? [], StringComparer.Ordinal)
             .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key) || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key))).ToList();
         if (keys.Count == 0 && plan.WasDeletedAtSource(pair, "identities", identity.CreatedAt))

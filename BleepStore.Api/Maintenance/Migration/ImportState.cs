@@ -7,8 +7,8 @@ namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>The metadata import state of a database. It is stored as JSON in a store property.</summary>
 /// <param name="Baseline">
-/// The creation time of the newest export that was imported before any server used the database.
-/// Every row older than this time is a copy of a row in the source database.
+/// The creation time of the newest export that was imported before any server used the database. Rows older than this time therefore came
+/// from an export and were not written locally.
 /// </param>
 /// <param name="Pending">The import that has started but not finished, or null.</param>
 internal sealed record ImportState(DateTimeOffset? Baseline, PendingImport? Pending)

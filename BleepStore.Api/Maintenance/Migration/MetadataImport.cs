@@ -18,8 +18,8 @@ internal sealed class MetadataImport
     private const int RowsPerCommand = 500;
     private const int BytesPerCommand = 512 << 10;
 
-    // Parts are written before their object, so an imported version always has its parts. They are also removed before their object, so a
-    // repeated import can still find the remaining parts of a half-removed version.
+    // Parts are always processed before their object. Writing them first ensures that an imported version always has its parts. Removing
+    // them first ensures that an interrupted import can still find the remaining parts through the object.
     private static readonly SnapshotRowKind[] RemovalOrder =
     [
         SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
@@ -102,8 +102,8 @@ internal sealed class MetadataImport
             await _metadata.ExecuteAsync(new RemoveStaleRows { Time = now, Rows = batch }, cancellationToken);
         }
 
-        // Versions written later must sort after every imported one and after the baseline (see ImportState), even if this host's clock is
-        // behind.
+        // Versions written later must sort after every imported one and after the export's creation time (ImportState.Baseline), even if
+        // this host's clock is behind.
         var numbers = new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(Math.Max(_lastOrder, baseline?.UtcTicks ?? 0), LastBucketId: 0));
         foreach (var batch in Batch(WriteOrder.SelectMany(_plan.Workspace.ListWrites).Append((new ImportedRow("", numbers), 0))))
         {

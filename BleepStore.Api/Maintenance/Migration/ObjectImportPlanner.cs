@@ -142,7 +142,8 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
     {
         if (Workspace.List(SnapshotRowKind.ManifestChunk, upload.UploadId).Count > 0)
         {
-            // The upload is complete in either the export or the database. If it stayed open, an abort would delete the object's parts.
+            // The upload was completed in either the export or the database, so do not keep it open. Aborting it would delete the object's
+            // parts.
             return;
         }
 

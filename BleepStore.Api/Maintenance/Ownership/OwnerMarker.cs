@@ -49,7 +49,7 @@ internal sealed record OwnerMarker(string Slot, OwnershipToken Token, DatabaseId
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, OwnershipJson.Default.OwnerMarker);
 }
 
-/// <summary>The stored JSON format of the owner file and the ledger.</summary>
+/// <summary>The stored JSON format of the owner file and of the metadata's list of accepted tokens.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(OwnerMarker))]
 [JsonSerializable(typeof(Dictionary<string, LedgerSlot>), TypeInfoPropertyName = "Ledger")]

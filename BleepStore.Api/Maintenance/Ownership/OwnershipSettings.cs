@@ -49,16 +49,16 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
             return $"The storage belongs to another database ({marker.Database.Path ?? marker.Database.Id}).";
         }
 
-        // If the database recorded in the owner file still exists at its old path, this database is a copy of it. A copy is allowed only if the
-        // storage was copied too, because the two copies then form an independent store.
+        // If the database recorded in the owner file still exists at its old path, this database is a copy of it. That is allowed only if
+        // the storage was copied too, because the copied database and storage then form an independent store.
         return marker.Storage == Storage && marker.Database.Path is { } original && Path.Exists(original) && CanonicalPath.Of(original) != Database.Path
             ? $"The storage belongs to the database at {original}, which still exists."
             : null;
     }
 
     /// <summary>
-    /// Returns true if the token is accepted. A cluster node's disk may also have an older token, because repair brings that disk up to
-    /// date.
+    /// Returns true if the token is accepted. An older token is also accepted on a cluster node's disk, because repair brings that disk up
+    /// to date.
     /// </summary>
     public bool Accepts(OwnershipToken token, OwnershipToken[] accepted)
         => accepted.Contains(token) || (ReplicaOf is not null && IsOlder(token, accepted));

@@ -130,7 +130,8 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     private async Task SendHeartbeatAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        // Get the oldest reader's sequence number first, and then the list of blobs in use. ReaderRegistry explains why this order misses no reader.
+        // Get the oldest reader's sequence number before the list of blobs in use. A reader records its blobs before it releases its
+        // sequence number, so this order misses no reader.
         var oldest = readers.OldestHere(metadata.PublishedSequence);
         var (blobs, uploads) = readers.NamedHere(ref oldest);
         var (role, asOf, servers) = await metadata.ExecuteAsync(

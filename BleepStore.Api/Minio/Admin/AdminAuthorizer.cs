@@ -69,8 +69,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
             return PolicyDecision.Allow;
         }
 
-        // Count an Allow statement only if it explicitly lists admin: actions. An AWS policy can use "*" or NotAction and still withhold IAM
-        // access, so a wildcard match must not grant admin access.
+        // Count an Allow statement only if it explicitly lists admin: actions. A policy written for AWS can match them through "*" or
+        // NotAction while it withholds IAM access. Such a match must not grant admin access.
         var found = await policies.FindAsync(call.Caller, cancellationToken);
         var named = call.Caller is { User: null, Session: null } ? found
             : found with { Identity = [.. found.Identity.Select(policy => policy with { Statements = policy.Statements.RemoveAll(IsOtherAllow) })] };

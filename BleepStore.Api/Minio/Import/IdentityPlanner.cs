@@ -190,8 +190,8 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         }
     }
 
-    // Create the identity first. Policy attachments and group memberships update counters, so they need a second command.
-    // Both commands write an import mark, so that an import interrupted between them can resume.
+    // Create the identity first. Policy attachments and group memberships update counters, so they need a second command. Both commands
+    // record what they wrote in an ImportMark tag, so that an import interrupted between them can resume.
     private async ValueTask<IdentityStatus> CreateAsync(IdentityRecord wanted, CancellationToken cancellationToken)
     {
         var bare = wanted with { AttachedPolicies = [], Groups = [] };

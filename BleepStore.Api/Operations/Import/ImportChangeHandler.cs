@@ -71,7 +71,8 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
         };
         return imported is null ? merged : merged with { ImportMark = mark.ToString() };
 
-        // Merges one attribute and returns its digest for the import mark. A source change that adds a legal hold or extends retention overrides a local change.
+        // Merges one attribute and returns its digest for the ImportMark. A source change that adds a legal hold or extends retention
+        // overrides a local change.
         string Choose(string name, Func<ImportMark, string> digest, Func<ObjectRecord?> apply, bool addsProtection = false)
         {
             var before = imported is null ? null : digest(imported);

@@ -126,7 +126,8 @@ internal sealed class ImportDataHandler(
         var encryption = await CreateKeyAsync(bucket, sent, cancellationToken);
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm });
 
-        // Write a noncurrent version as if it were a part. A gateway backend may store other blobs under the object key, which is reserved for the current version.
+        // Write a noncurrent version as if it were a part. Cloud storage backends never store a part under the object's key, a name that is
+        // reserved for the current version.
         var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
         var md5 = Convert.ToHexStringLower(body.Md5);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);

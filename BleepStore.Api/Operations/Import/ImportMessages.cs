@@ -36,7 +36,9 @@ internal sealed record StoredVersion(string Key, string VersionId, bool IsDelete
 /// <summary>Creates the target bucket if needed, and applies the source's settings.</summary>
 /// <param name="Source">Identifies the source server and bucket.</param>
 /// <param name="Settings">Documents by setting name. A null document means that the source does not have the setting.</param>
-/// <param name="IsRestricted">True if the import failed to read a source setting that may restrict public access.</param>
+/// <param name="IsRestricted">
+/// True if the import could not read one of the source's settings, and that setting may restrict public access.
+/// </param>
 /// <param name="Scope">Identifies the source server, bucket and prefix that the checkpoint describes.</param>
 /// <param name="Checkpoint">The checkpoint to save, if any.</param>
 /// <param name="IsTargetNamed">Whether the operator chose the target bucket explicitly.</param>
@@ -65,7 +67,10 @@ internal sealed record SettingResult(string Name, bool IsLost, string Reason);
 internal sealed record ImportCheckpoint(string Scope, DateTimeOffset Through, long Count, int Sum, string[] Failed);
 
 /// <summary>The import history of a bucket, stored as one of the bucket's configuration documents.</summary>
-/// <param name="Source">Identifies the source server and bucket from which settings are imported. Null if the bucket already contained data at its first import.</param>
+/// <param name="Source">
+/// Identifies the source server and bucket from which settings are imported. Null if the target bucket already contained data before its
+/// first import.
+/// </param>
 /// <param name="Settings">Digests of the settings that imports wrote, by name.</param>
 internal sealed record BucketImportState(string? Source, Dictionary<string, string> Settings, ImportCheckpoint[] Checkpoints)
 {

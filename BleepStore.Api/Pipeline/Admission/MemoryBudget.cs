@@ -148,7 +148,8 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
 
         public bool TryTake(Tenant tenant, long bytes, double share)
         {
-            // The share does not apply to a tenant that has no memory reserved, so that every tenant can run at least one request.
+            // The per-tenant limit (Share) does not apply to a tenant that has no memory reserved, so that every tenant can run at least
+            // one request.
             var held = BytesOf(tenant);
             var available = capacityBytes - (TotalBytes - held);
             if (held + bytes > (held == 0 ? available : available * share))

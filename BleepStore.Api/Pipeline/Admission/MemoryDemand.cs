@@ -6,8 +6,8 @@ namespace BleepStore.Api.Pipeline.Admission;
 /// <param name="Bytes">The maximum number of bytes that the request buffers while it runs.</param>
 /// <param name="WaitingBytes">The maximum number of bytes that the connection buffers while the request waits.</param>
 /// <param name="Share">
-/// The limit on the tenant's total reservations, including this one, as a fraction of the memory that other tenants are not using. Cheaper
-/// requests get a higher limit, so they can still run when the tenant's large uploads have to wait.
+/// The fraction of memory that the tenant may reserve in total, including this request. It applies to the memory that other tenants are not
+/// using. Cheaper requests get a higher limit, so they can still run when the tenant's large uploads have to wait.
 /// </param>
 internal readonly record struct MemoryDemand(long Bytes, long WaitingBytes, double Share);
 

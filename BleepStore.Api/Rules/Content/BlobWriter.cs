@@ -20,7 +20,7 @@ internal sealed partial class BlobWriter(
     public ValueTask<WrittenContent> WriteAsync(
         string bucket, string key, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // Even an empty or inline object needs space for its metadata.
+        // Check even for an empty object or one that is stored inline, because its metadata needs space.
         RequireSpace(length ?? 0);
         return length is null ? WriteUnknownLengthAsync(bucket, key, content, isPart, dataKey, cancellationToken)
             : WriteInlineOrBlobAsync(bucket, key, content, length, isPart, dataKey, cancellationToken);
@@ -166,8 +166,8 @@ internal sealed partial class BlobWriter(
 
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // The source stream validates the body on the final read, which returns 0 but still needs a nonempty buffer. The space
-        // reserved for the checksum keeps the buffer nonempty after all the data has been read.
+        // The source stream validates the body on the final read, which returns 0 but still needs a nonempty buffer. After all the data has
+        // been read, the space reserved for the checksum serves as that buffer.
         var bytes = new byte[length + (dataKey is null ? 0 : EncryptedLayout.TagBytes) + InlineBody.ChecksumBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)

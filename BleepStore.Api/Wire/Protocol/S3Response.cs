@@ -67,7 +67,7 @@ internal sealed class S3Response
     /// <summary>
     /// Creates a deferred response. As on AWS, once keep-alive spaces have been sent, any error is returned in the body of a 200 response.
     /// </summary>
-    /// <param name="reads">The stored data to pin until the response completes.</param>
+    /// <param name="reads">The stored data that garbage collection must keep until the response completes.</param>
     public static S3Response FromDeferred(Task<S3Response> deferred, HeldContent reads) => new(200) { Deferred = deferred, Reads = reads };
 
     /// <summary>Creates a response whose body is streamed until <paramref name="writeBody"/> returns or the client disconnects.</summary>

@@ -159,7 +159,9 @@ internal sealed class Pack
         }
     }
 
-    /// <summary>Stops appends and writes the table file, which allows the pack to be closed. Deletes the pack if it has no live blobs.</summary>
+    /// <summary>
+    /// Stops appends and writes the table (index) file, which allows the pack to be closed. Deletes the pack if it has no live blobs.
+    /// </summary>
     public void Seal()
     {
         lock (ChangeLock)
@@ -220,8 +222,8 @@ internal sealed class Pack
 
     /// <summary>Deletes the pack if it has no live blobs.</summary>
     /// <remarks>
-    /// The directory is synced before the blobs are reported as gone. Deletion marks from an earlier process may exist only in the page cache, so a
-    /// power loss could otherwise resurrect the blobs.
+    /// The directory is synced before the blobs are reported as gone, because otherwise a power loss could bring them back. The marks that
+    /// an earlier process wrote to delete them may exist only in the page cache.
     /// </remarks>
     public void RemoveIfEmpty()
     {

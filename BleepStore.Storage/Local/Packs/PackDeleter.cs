@@ -107,8 +107,8 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
     }
 
     /// <summary>
-    /// Replaces a deleted blob's corrupt header with a valid tombstone, so that the corruption no longer blocks compaction. The length
-    /// comes from the metadata and is checked against the pack's index. The pages are not freed.
+    /// Replaces a deleted blob's corrupt header with a valid header that marks the entry as deleted, so that the corruption no longer
+    /// blocks compaction. The length comes from the metadata and is checked against the pack's index. The pages are not freed.
     /// </summary>
     private static bool RepairHeader(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
     {

@@ -100,7 +100,8 @@ internal sealed class MinioStatement
     }
 
     /// <summary>
-    /// Checks whether the statement applies to an action on MinIO. There, a statement that lists <c>s3:GetObjectVersion</c> also covers <c>s3:GetObject</c>.
+    /// Checks whether the statement applies to an action on MinIO. On MinIO, a statement that lists <c>s3:GetObjectVersion</c> also covers
+    /// <c>s3:GetObject</c>.
     /// </summary>
     public bool Matches(string action)
         => IsNotAction != (_patterns.Any(pattern => pattern.Matches(action, NoConditionKeys.Instance))

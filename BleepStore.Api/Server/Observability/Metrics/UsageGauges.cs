@@ -9,7 +9,10 @@ namespace BleepStore.Api.Server.Observability.Metrics;
 /// <summary>Publishes the usage of buckets and accounts, and the quotas of buckets.</summary>
 internal sealed partial class UsageGauges
 {
-    /// <summary>The upper limit of <c>observability.usage_series</c>. The series of two scrapes must fit in a <see cref="MetricFamily"/>.</summary>
+    /// <summary>
+    /// The upper limit of <c>observability.usage_series</c>. A <see cref="MetricFamily"/> must be able to hold twice this many series:
+    /// those of the current scrape and of the previous one.
+    /// </summary>
     public const int MaxLimit = 900;
 
     private static readonly TimeSpan CountingTime = TimeSpan.FromSeconds(1);
