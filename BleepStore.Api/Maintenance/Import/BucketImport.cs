@@ -172,7 +172,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
                 return true;
             case VersionState.Occupied:
                 _isIncomplete = true;
-                _progress.NotCopied(Subject(version.Source), "The target has an object that this import did not write. Delete that object to import the source's.");
+                _progress.NotCopied(Subject(version.Source), "The target has an object that this import did not write. Delete that object to import the source's object.");
                 return false;
             default:
                 return await TryCopyAsync(version, cancellationToken);

@@ -62,7 +62,7 @@ internal sealed class ImportDataHandler(
         if (sent.Replaces is { } order && await metadata.FindVersionAsync(bucket.BucketId, sent.Version.Key, order, cancellationToken) is { } stored
             && ImportMark.Parse(stored.ImportMark) is { } mark && mark != mark.WithAttributes(stored, bucket.OwnerId))
         {
-            throw ImportProtocol.Invalid("The version's tags, ACL or lock were changed locally. Delete the local version and use --recopy-deleted to import the source's.");
+            throw ImportProtocol.Invalid("The version's tags, ACL or lock were changed locally. To replace the version, delete it and run the import with --recopy-deleted.");
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class ImportDataHandler(
 
         if (Encoding.UTF8.GetByteCount(version.Key) > S3Limits.MaxKeyBytes || !ObjectVersions.IsImportable(version.VersionId))
         {
-            throw ImportProtocol.Invalid("The key is longer than 1,024 bytes, or the version ID is not at most 256 printable ASCII characters.");
+            throw ImportProtocol.Invalid("The key must be at most 1,024 bytes, and the version ID at most 256 printable ASCII characters.");
         }
 
         // Order is the timestamp by which versions are sorted, and every later write in the store gets a higher value. Reject a value far
@@ -126,8 +126,8 @@ internal sealed class ImportDataHandler(
         var encryption = await CreateKeyAsync(bucket, sent, cancellationToken);
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm });
 
-        // Write a noncurrent version as if it were a part. Cloud storage backends never store a part under the object's key, a name that is
-        // reserved for the current version.
+        // In cloud storage, only the current version may be stored under the object's key. Parts get other names, so write a noncurrent
+        // version as a part.
         var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
         var md5 = Convert.ToHexStringLower(body.Md5);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);
@@ -260,7 +260,7 @@ internal sealed class ImportDataHandler(
             : isDigest && !source.ETag.Equals(eTag, StringComparison.OrdinalIgnoreCase) ? "ETag"
             : source.Checksum is not null && !source.Checksum.Equals(checksum) ? "checksum"
             : null;
-        return what is null ? null : new S3Exception(S3Errors.BadDigest.WithMessage($"The data that the source sent does not match its {what}."));
+        return what is null ? null : new S3Exception(S3Errors.BadDigest.WithMessage($"The received data does not match the {what} that the source reported."));
     }
 
     private Commands.AddImportedVersion CreateCommand(BucketRecord bucket, VersionRequest sent, ObjectRecord version)

@@ -84,7 +84,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
 
     private Command Key()
     {
-        var force = new Option<bool>("--force") { Description = "Rotate even if other, stopped servers share this store; copy the new key file to them before they start" };
+        var force = new Option<bool>("--force") { Description = "Rotate even if stopped servers share this store. You must copy the new key file to them before you start them" };
         return new Command("key", "Manage the root key, which encrypts all secrets at rest.")
         {
             Request("show", "Show which root key is in use, without revealing the key.", HttpMethods.Get, _ => "/admin/root-key"),
