@@ -185,8 +185,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<BootRecord>> ListBootsAsync(uint node, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Returns each registered server's latest heartbeat, and a sequence number. A server that is missing from the list sees every command
-    /// up to that number.
+    /// Returns each registered server's latest heartbeat, and the sequence number (<c>AsOf</c>) up to which all commands had committed
+    /// before the list was read. A server that joins later is not in the list, but its queries see all of those commands.
     /// </summary>
     ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
         => ValueTask.FromResult((PublishedSequence, ImmutableArray<ServerRecord>.Empty));

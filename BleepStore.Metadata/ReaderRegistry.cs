@@ -14,7 +14,7 @@ namespace BleepStore.Metadata;
 /// </para>
 /// <para>
 /// The garbage collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. It may delete any
-/// garbage up to the oldest sequence that is not pinned.
+/// garbage up to the oldest sequence, unless <see cref="Held"/> reports that garbage as pinned.
 /// </para>
 /// <para>
 /// To see why this is safe, consider a blob deleted at sequence S. A reader that found the blob entered at a sequence below S. If that
