@@ -142,7 +142,7 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
             return (free, HasMore: true);
         }
 
-        // The delay grows with the duration of the pass, which limits the cost of garbage that a reader keeps in use for days.
+        // A reader can keep entries in use for days, and every pass reads them again. To limit that cost, wait longer after a slow pass.
         var rest = Math.Clamp(10 * time.GetElapsedTime(_since).Ticks, RetryInterval.Ticks, MaxRetryInterval.Ticks);
         (_isInRetryPass, _since, _retryDelay) = (false, time.GetTimestamp(), TimeSpan.FromTicks(rest));
         return (free, HasMore: false);

@@ -223,8 +223,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                 && !_known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal)));
     }
 
-    // The keys inside a list entry become known only when an entry is read. If the list's name is misspelled, no entry was read, so only the list
-    // name can be suggested.
+    // A list's fields, such as auth.users.*.id, are added to the known keys when an entry is read. If the list name is misspelled,
+    // no entry is read, so suggest only the list name.
     private string Suggestion(string pattern)
     {
         var list = ListOf(pattern);

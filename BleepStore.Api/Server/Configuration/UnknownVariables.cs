@@ -60,7 +60,8 @@ internal static partial class UnknownVariables
         var parts = name[Prefix.Length..].Split('_', StringSplitOptions.RemoveEmptyEntries);
         if (Array.FindIndex(parts, part => part.All(char.IsAsciiDigit)) is > 0 and var number)
         {
-            // The keys inside a list entry are unknown until an entry is read, so keep the part after the index as written.
+            // A number is a list index, as in BLEEPSTORE_AUTH_USERS_0_ID. Correct only the list name. The field name (ID) cannot be
+            // checked, because a list's fields are missing from the known keys if the list has no entries.
             var list = Normalize(string.Concat(parts[..number]));
             return keys.FirstOrDefault(key => key.EndsWith(".*", StringComparison.Ordinal) && Normalize(key) == list + "*") is { } found
                 ? string.Join("__", new[] { Variable(found[..^2]), parts[number], string.Join('_', parts[(number + 1)..]).ToUpperInvariant() }.Where(part => part.Length > 0))
