@@ -9,7 +9,10 @@ internal static class UsageSteps
     public static QuotaRoom GetRoom(this IMetadataTransaction transaction, BucketRecord bucket)
         => BucketQuota.Of(bucket) is { IsUnlimited: false } quota ? QuotaRoom.Of(quota, transaction.GetUsage(bucket.BucketId)) : QuotaRoom.Unlimited;
 
-    /// <summary>Returns the quota available to a new current object, including the usage of the null version that it would replace.</summary>
+    /// <summary>
+    /// Returns the quota available to a new current object: the bucket's remaining quota, plus the quota freed if the object replaces a
+    /// null version.
+    /// </summary>
     public static QuotaRoom GetRoom(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? current)
     {
         var room = transaction.GetRoom(bucket);

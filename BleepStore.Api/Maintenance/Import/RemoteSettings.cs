@@ -27,7 +27,7 @@ internal sealed class RemoteSettings(bool isMinioMode)
     /// <summary>The settings, or parts of settings, that cannot be preserved.</summary>
     public List<(string Title, string Reason)> Losses { get; } = [];
 
-    /// <summary>The changes of form that keep a setting's meaning.</summary>
+    /// <summary>Notes on the settings that were rewritten in an equivalent form.</summary>
     public List<(string Title, string Change)> Translations { get; } = [];
 
     /// <summary>Whether the server supports quotas, but did not report the bucket's.</summary>

@@ -10,7 +10,7 @@ namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>Copies single versions from the source to the target, and brings existing copies up to date.</summary>
 /// <param name="origin">Identifies the source.</param>
-/// <param name="bucket">The target's response to the bucket's settings.</param>
+/// <param name="bucket">Information about the target bucket and its server, such as the available KMS keys.</param>
 internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, ImportRetries retries, ImportMark origin, SettingsResponse bucket)
 {
     private const int ParallelParts = 4;
