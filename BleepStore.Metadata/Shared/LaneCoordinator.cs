@@ -93,9 +93,9 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     }
 
     /// <summary>
-    /// Waits until every commit that other processes prepared before this call has either succeeded or can no longer succeed. Each batch
-    /// reads the control row, so every later commit sees the changes that were made to that row before this call. Returns the state after
-    /// the barrier.
+    /// Waits until every commit that other processes prepared before this call has either succeeded or can no longer succeed. Returns the
+    /// state after the barrier. Use this method to make a change to the control row take effect in all processes: any commit that succeeds
+    /// after the barrier has seen the change, because every batch reads that row.
     /// </summary>
     public async ValueTask<StoreState> BarrierAsync(long self, CancellationToken cancellationToken)
     {
@@ -146,8 +146,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
         return lanes.Count > 0;
 
-        // During a barrier (idleTime is zero), ignore a reservation of the control row. Its owner is usually waiting for the bucket that
-        // the caller has closed, and cannot commit anyway.
+        // During a barrier (idleTime is zero), ignore a reservation of the control row. The process that made the reservation usually
+        // cannot commit anyway: the caller has blocked writes to a bucket (see BucketCloser), and that process is waiting to write to it.
         TimeSpan LeaseOf(LaneRow lane) => lane.Reservation is { } reservation && !(idleTime == TimeSpan.Zero && reservation.Guards.Contains(Guards.Control)) ? reservation.Lease : default;
     }
 }

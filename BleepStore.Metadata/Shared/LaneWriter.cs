@@ -82,8 +82,8 @@ internal sealed class LaneWriter
             }
             catch (IOException e)
             {
-                // The outcome of this error is known. Only CommitSender sends commands, and it translates its own errors. No other request
-                // changes data.
+                // A RowStoreException here means that the commands were not committed. Only CommitSender commits commands, and it reports
+                // its failures as other exception types.
                 var error = e is RowStoreException storeError ? RowStoreRetryPolicy.ToPublic(storeError, outcomeUnknown: false) : e;
                 _caches.InvalidateChanged();
                 commands.ForEach(pending => pending.Fail(error));

@@ -89,8 +89,8 @@ internal sealed partial class SharedMetadataStore
                 return newest.FirstOrDefault();
             }
 
-            // If a key has no current object, its newest version is a delete marker. This version is not, so the key changed between the
-            // two reads. Retry.
+            // The first read found no current object, so the newest version should be a delete marker. The second read found a regular
+            // version instead, which means that the key changed between the two reads. Retry.
         }
     }
 
