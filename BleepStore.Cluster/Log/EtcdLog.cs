@@ -83,8 +83,8 @@ internal sealed class EtcdLog : ICommitLog
         }
         catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.OutOfRange } error)
         {
-            // An etcd error carries no cluster ID, so it may have come from another cluster. Check with a second read, which fails in that
-            // case.
+            // The endpoint may belong to another etcd cluster, and an error response has no cluster ID to check.
+            // Send a second read, which throws if the cluster ID in its response is wrong.
             await _members.RangeAsync(new RangeRequest { Key = _head }, cancellationToken);
             return error.Status.Detail.Contains("compacted", StringComparison.Ordinal) ? throw new LogCompactedException() : null;
         }
