@@ -47,8 +47,9 @@ internal static class AzurePublishing
         };
         app.WithOutputsOf(platform, "environmentId", "identityName", "identityClientId", "postgresHost", "blobEndpoint", "vaultUri");
 
-        // azd ignores these two settings and takes the server's environment variables from app.bicep. They only matter if another tool
-        // deploys the server without Bicep. They then make startup fail, instead of creating a store on the container's temporary disk.
+        // azd ignores these two settings and takes the server's environment variables from app.bicep. The settings are a safeguard for
+        // tools that deploy the server without Bicep: the server then has no PostgreSQL connection string and fails to start. Without
+        // these settings, it would create a store on the container's temporary disk.
         return server.WithAnnotation(new DeploymentTargetAnnotation(app))
             .WithSetting("metadata.engine", "postgres")
             .WithSetting("storage.backend", "azure");

@@ -67,7 +67,8 @@ internal sealed record ReassignUpload(long BucketId, string Key, string UploadId
         transaction.PutUpload(upload with { InitiatorId = Change.Apply(upload.InitiatorId), Acl = Change.Apply(upload.Acl) });
         if (newestPart is not null)
         {
-            // PutUpload reset the upload's last activity time. Rewriting the newest part restores that time, so an active upload is not aborted as idle.
+            // PutUpload sets the upload's last activity time back to its start time, so an active upload could be aborted as idle.
+            // Write the newest part again to restore the last activity time.
             transaction.PutPart(BucketId, Key, newestPart);
         }
 
