@@ -49,8 +49,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
     public string? StoreId => _identity?.StoreId;
 
     /// <summary>
-    /// The highest boot number that may have been used to write here, or 0 if the location is unclaimed. The boot number increases with
-    /// each server start.
+    /// The highest boot number recorded in <c>store.json</c>, or 0 if the location is unclaimed. Each server start gets a higher boot
+    /// number. Before a server writes any blobs, it ensures that the recorded number is at least its own.
     /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 

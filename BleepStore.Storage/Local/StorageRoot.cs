@@ -40,7 +40,8 @@ public sealed class StorageRoot : IDisposable
     public string? StoreId => _identity?.StoreId;
 
     /// <summary>
-    /// The highest boot number that may have been used to write here; 0 for a new root. The boot number increases with each server start.
+    /// The highest boot number recorded in <c>store.json</c>, or 0 for a new root. Each server start gets a higher boot number, which
+    /// <see cref="Claim"/> records before the server writes any blobs.
     /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace BleepStore.Storage.Local;
 
 /// <summary>
-/// The content of <c>store.json</c>: the owning store and the highest boot number that may have been used to write to the storage. The boot
-/// number increases with each server start.
+/// The content of <c>store.json</c>: the ID of the store that owns the storage, and the highest boot number recorded so far. Each server
+/// start gets a higher boot number. Before a server writes any blobs, it ensures that the recorded number is at least its own.
 /// </summary>
 internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
 {

@@ -78,7 +78,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         var parent = new ParentSnapshot(catalog, previous);
         await parent.LoadAsync(cancellationToken);
 
-        // The new run's name must also sort after the names of interrupted runs. This run reuses their packs and must not overwrite them.
+        // Choose a run name that sorts after the latest snapshot and after every interrupted run. Pack file names contain the run name,
+        // so a repeated name would overwrite packs that this run reuses.
         var run = BackupLayout.NewRun(time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
         var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
         var (location, sequence) = (await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
