@@ -78,8 +78,8 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
             }
         }
 
-        // Close gracefully, so that a buffered response is still delivered. A connection that is stalled in a handshake or a request header
-        // ignores this request, so it is aborted once more than MaxClosing connections are closing.
+        // Close gracefully, so that a buffered response is still delivered. RequestClose has no effect on a connection that is stalled in a
+        // handshake or while sending headers. Therefore, abort the oldest closing connection when there are more than MaxClosing.
         replaced.Lifetime.RequestClose();
         try
         {
