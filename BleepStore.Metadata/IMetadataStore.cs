@@ -149,7 +149,7 @@ public interface IMetadataStore : IAsyncDisposable
 
     /// <summary>
     /// Reads the garbage collection queue up to sequence <paramref name="upTo"/>, oldest first. New rows always have sequence numbers above
-    /// <see cref="PublishedSequence"/>. It is therefore safe to resume after any row at or below that number.
+    /// <see cref="PublishedSequence"/>. A cursor (<paramref name="after"/>) that does not pass that number therefore never skips a new row.
     /// </summary>
     ValueTask<ImmutableArray<GarbageEntry>> ReadGarbageAsync(
         (long Sequence, int Ordinal)? after, long upTo, int limit, CancellationToken cancellationToken);
@@ -185,8 +185,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<BootRecord>> ListBootsAsync(uint node, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Returns each registered server's latest heartbeat, and the sequence number (<c>AsOf</c>) up to which all commands had committed
-    /// before the list was read. A server that joins later is not in the list, but its queries see all of those commands.
+    /// Lists the registered servers with their latest heartbeats. Also returns a sequence number, <c>AsOf</c>. All commands up to that
+    /// number committed before the list was read, so they are visible to any server that joins too late to be in the list.
     /// </summary>
     ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
         => ValueTask.FromResult((PublishedSequence, ImmutableArray<ServerRecord>.Empty));
