@@ -86,7 +86,7 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
         }
         else
         {
-            // Fail closed: the missing policy may have contained a deny.
+            // The policy was not found. It may have contained a Deny statement, so deny all access.
             policies.Add(DenyAll);
         }
     }

@@ -35,7 +35,8 @@ internal sealed class AwsRoleClients(string? region, string? stsEndpoint)
         }
     }
 
-    // Only the SSO clients use the SDK's client registry. An STS client needs the role's source credentials, which the registry does not pass to its factories.
+    // Register only the SSO clients in the SDK's client registry. An STS client needs the role's source credentials, and the registry does
+    // not pass those credentials to the factories that create clients.
     private static void RegisterSsoClients()
     {
         GlobalRuntimeDependencyRegistry.Instance.RegisterSSOClient(

@@ -72,7 +72,8 @@ internal sealed class CredentialSource<T>(string description, Func<CancellationT
             || (e.InnerException is { } cause ? IsTransient(cause) : status == 0 || e is HttpRequestException),
     };
 
-    // Returns the innermost exception, but stops at one that has an HTTP status, because the service's own error is more useful than a transport error.
+    // Follows the inner exceptions and returns the first one that has an HTTP status, or else the innermost one. The service's own error is
+    // more useful than a transport error.
     private Exception CauseOf(Exception e) => statusOf(e) > 0 || e.InnerException is null ? e : CauseOf(e.InnerException);
 
     private string ReasonOf(Exception e)

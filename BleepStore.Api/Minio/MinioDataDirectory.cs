@@ -14,8 +14,8 @@ internal static class MinioDataDirectory
     /// <summary>Returns the configured directory that holds MinIO's data, or null if there is none.</summary>
     public static string? Find(BleepStoreOptions options)
     {
-        // By default, these paths are subdirectories of the data directory. MinIO's data would be in the data directory itself, so check
-        // their parents.
+        // MinIO keeps its data directly in the data directory. By default, the following paths are subdirectories of that directory, so
+        // look for MinIO's data in their parents.
         string?[] nested =
         [
             options.Metadata.Engine == MetadataEngine.Local ? options.Metadata.Directory : null,

@@ -35,7 +35,8 @@ internal sealed class MinioHealth(HealthMonitor checks, DrainState drain)
             return StatusCodes.Status503ServiceUnavailable;
         }
 
-        // This parameter asks whether the node can be stopped without an outage. Like a single MinIO node, the server never reports that it can.
+        // With maintenance=true, the client asks whether the node can be stopped without an outage. Like a single MinIO node, this server
+        // always responds that it cannot be stopped (412).
         return request.Path != Prefix + "ready" && request.Query["maintenance"] == "true" ? StatusCodes.Status412PreconditionFailed : StatusCodes.Status200OK;
     }
 }

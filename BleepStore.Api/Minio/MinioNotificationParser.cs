@@ -43,8 +43,8 @@ internal sealed class MinioNotificationParser(DeliverySettings delivery) : IConf
         var target = NotificationTarget.Parse(node.Allow("Id", Queue.ArnElement, "Event", "Filter"), Queue, isStrict: false);
         MinioEventNames.Validate(target.Events);
 
-        // The ARN ends in ID:TYPE. Use ID as the target name, unless only TYPE matches a configured target. That fallback matches AWS ARNs,
-        // whose last component is the target name.
+        // A MinIO ARN ends in ID:TYPE, where ID is the target name. In an AWS ARN, the target name is the last component instead. Use the
+        // last component only if it names a configured target and ID does not.
         var parts = target.Arn.Split(':');
         var name = !IsConfigured(parts[4]) && IsConfigured(parts[5]) ? parts[5] : parts[4];
         if (name.Contains('/', StringComparison.Ordinal))

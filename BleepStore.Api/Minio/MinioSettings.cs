@@ -41,8 +41,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         Add("console:url", _variables.Find("MINIO_BROWSER_REDIRECT_URL"));
         Add("console:s3_url", _variables.Find("MINIO_SERVER_URL"));
 
-        // Ignore a wildcard, because all origins are allowed by default. The default has one exception: CORS is disabled on a server with
-        // well-known keys. An explicit wildcard would override that protection.
+        // By default, all origins are allowed, except that CORS is disabled on a server with well-known keys. Passing a wildcard on as an
+        // explicit setting would only remove that protection, so ignore the wildcard.
         if (_variables.Find("MINIO_API_CORS_ALLOW_ORIGIN") is { } origins && !origins.Value.Split(',', StringSplitOptions.TrimEntries).Contains("*", StringComparer.Ordinal))
         {
             Add("server:cors_default_origins", origins);
@@ -164,7 +164,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             AddDefault("server:admin_port", new("0", DefaultOrigin));
         }
 
-        // Use MinIO's default certificate directory. A deployment that relies on it would otherwise silently serve plain HTTP.
+        // MinIO enables TLS if it finds a certificate in ~/.minio/certs. Do the same here. Otherwise, a deployment that relies on that
+        // directory would silently serve plain HTTP.
         var certificates = Path.Join(environment.GetValueOrDefault("HOME"), ".minio", "certs");
         if (!isSet("server:tls") && File.Exists(Path.Join(certificates, ServerCommand.CertificateFile)))
         {

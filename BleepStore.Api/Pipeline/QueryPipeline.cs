@@ -167,7 +167,7 @@ internal sealed partial class QueryPipeline(
 
     private void Audit(HttpContext context, QueryExchange exchange, QueryResponse? result)
     {
-        // The action is not resolved if authentication failed or the signature is missing.
+        // If authentication failed or the signature is missing, exchange.Action was never set. In that case, look up the action by name.
         var action = exchange.Action ?? _actions.GetValueOrDefault((exchange.Service.Name, exchange.Form["Action"] ?? ""));
         var record = new AuditRecord(context, exchange.RequestId, exchange.Service.Name)
         {

@@ -11,7 +11,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
 {
     private const int FirstBytes = 64 * 1024;
 
-    // Data is stored in 64 KiB blocks. Each flush sends two blocks, because handing data to the socket thread costs as much as reading one block.
+    // Data is stored in 64 KiB blocks. Handing data to the socket thread costs as much as reading one block, so send two blocks per flush.
     private const int ChunkBytes = 128 * 1024;
 
     /// <summary>

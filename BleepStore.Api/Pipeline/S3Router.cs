@@ -155,7 +155,8 @@ internal sealed class S3Router
         return condition.AsSpan(0, equals < 0 ? condition.Length : equals);
     }
 
-    // An unsigned copy source in the query is not treated as a header. Reject it, because ignoring it would turn the copy into a PutObject.
+    // If x-amz-copy-source appears as an unsigned query parameter, the server does not treat it as a header. Ignoring the parameter would
+    // turn the copy into a PutObject, so reject the request.
     private static bool IsUnsupported(string method, QueryParameter parameter)
         => (Subresources.Contains(parameter.Name) && !IsIgnored(method, parameter))
             || parameter.Name.Equals("x-amz-copy-source", StringComparison.OrdinalIgnoreCase)

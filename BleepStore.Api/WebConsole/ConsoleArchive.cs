@@ -67,7 +67,8 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
         var names = new ArchiveNames();
         await using var archive = await ZipArchive.CreateAsync(output, ZipArchiveMode.Create, leaveOpen: true, entryNameEncoding: null, cancellationToken);
 
-        // Add keys that are already valid entry names first, so that they keep their names if a sanitized key collides with them.
+        // A key that is not a valid ZIP entry name is renamed, and its new name can collide with another key. Add the valid keys first, so
+        // that they keep their names.
         var files = keys.Select(key => (Key: key, Path: key.StartsWith(prefix, StringComparison.Ordinal) ? key[prefix.Length..] : key));
         foreach (var (key, path) in files.OrderBy(file => !ArchiveNames.IsSafe(file.Path)))
         {
@@ -108,7 +109,7 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
         reader.KeepOnly(response.Reads);
         var entry = archive.CreateEntry(names.Add(path), CompressionLevel.Fastest);
 
-        // ZIP cannot represent other years.
+        // ZIP timestamps can represent only the years 1980 to 2107.
         if (records.Object is { LastModified.Year: >= 1980 and <= 2107 } found)
         {
             entry.LastWriteTime = found.LastModified;

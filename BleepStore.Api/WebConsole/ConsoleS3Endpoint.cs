@@ -38,8 +38,9 @@ internal sealed class ConsoleS3Endpoint(BleepStoreOptions options, ConsoleAddres
     // AssumeRoleWithWebIdentity is unsigned, so allow an unsigned POST to the root path. Such a request cannot access a bucket.
     private bool IsWebIdentitySignIn(IHttpRequestFeature request) => options.Console.Oidc is not null && request is { Method: "POST", RawTarget: Prefix + "/" };
 
-    // Require a signature, so that exposing the console does not expose public buckets on a server whose S3 port is private. The S3
-    // pipeline verifies the signature later. Like that pipeline, this method matches the parameter name case-sensitively.
+    // An operator may expose the console but keep the S3 port private. Require a signature here, so that public buckets do not become
+    // reachable through the console. The S3 pipeline verifies the signature later. Like that pipeline, this method matches the parameter
+    // name case-sensitively.
     private static bool IsSigned(HttpRequest request)
         => request.Headers.Authorization.Count > 0 || request.Query.Keys.Contains("X-Amz-Signature", StringComparer.Ordinal);
 }

@@ -36,7 +36,8 @@ internal static partial class ObjectSandbox
         }
     }
 
-    // Matches the whole value. Browsers use the last type in a list, and render any type with a +xml suffix as a document.
+    // The pattern must match the entire Content-Type value. A prefix match would be unsafe, because browsers use the last type in a list
+    // and render any type with a +xml suffix as a document.
     [GeneratedRegex(@"\A(application/pdf|(audio|video)/[a-z0-9-]+)\z", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex ViewerType();
 

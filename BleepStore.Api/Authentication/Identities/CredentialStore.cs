@@ -48,7 +48,8 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
             AccountId = account,
             PrincipalId = principal,
             DisplayName = request.DisplayName ?? existing?.DisplayName ?? accessKey,
-            // A key whose principal is the account itself has full access, so that the key can replace the account's original key during key rotation.
+            // If the principal is the account itself, the new key gets full access. An operator can then rotate keys by replacing the
+            // account's original key with the new one.
             IsAccountRoot = principal == account,
             Origin = CredentialOrigin.Admin,
             CreatedAt = time.GetUtcNow(),

@@ -10,7 +10,8 @@ namespace BleepStore.Api.Authentication.Signatures;
 /// </summary>
 internal static class PresignedHeaders
 {
-    // Standard headers that are promoted, in addition to x-amz-* and any header listed as signed.
+    // Query parameters with these names are promoted, that is, treated as request headers. So are x-amz-* parameters and any parameter that
+    // is listed as a signed header.
     private static readonly FrozenSet<string> StandardHeaders = FrozenSet.ToFrozenSet(
     [
         "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-MD5", "Content-Type", "Expires", "If-Match",
@@ -48,8 +49,8 @@ internal static class PresignedHeaders
         HashSet<string>? added = null;
         foreach (var parameter in query.Parameters)
         {
-            // A signed header takes precedence over the query, but an unsigned one must not override a signed parameter. Unsigned x-amz-* headers are
-            // kept so that verification can reject them.
+            // If a header and a query parameter have the same name, the header wins only if it is signed. An unsigned header must not
+            // override a signed parameter. Unsigned x-amz-* headers are still kept, so that signature verification can reject them.
             var isSigned = IsListed(signed, parameter.Name);
             if (!(isSigned ? !ExcludedHeaders.Contains(parameter.Name) : IsHeader(parameter.Name) && !SignedOnlyHeaders.Contains(parameter.Name))
                 || (signed is null && parameter.Name == "Expires")

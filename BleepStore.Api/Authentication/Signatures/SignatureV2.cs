@@ -16,8 +16,8 @@ internal readonly record struct SignatureV2Claim(string AccessKey, string Signat
 /// <summary>Parses and verifies legacy Signature Version 2. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTAuthentication.html</summary>
 internal static class SignatureV2
 {
-    // The query parameters that the signature covers. This list is longer than AWS's published list, because an attacker could
-    // append any unlisted subresource to a presigned URL without invalidating the signature.
+    // The query parameters that the signature covers. An attacker could append any subresource that is missing from this list to a
+    // presigned URL without invalidating the signature. The list is therefore longer than the one that AWS publishes.
     private static readonly FrozenSet<string> SignedParameters = FrozenSet.ToFrozenSet(
     [
         "accelerate", "acl", "analytics", "attributes", "cors", "defaultObjectAcl", "delete", "encryption", "intelligent-tiering",

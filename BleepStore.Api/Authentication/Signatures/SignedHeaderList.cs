@@ -47,8 +47,8 @@ internal static class SignedHeaderList
 
         if (missing is not null)
         {
-            // For a presigned URL, S3 omits x-amz-content-sha256 from the unsigned headers that this error lists. List that header only if
-            // it is the only unsigned one.
+            // The error lists the unsigned headers. For a presigned URL, S3 leaves x-amz-content-sha256 out of that list. Do the same,
+            // unless the list would then be empty.
             if (isPresigned && missing.Count > 1)
             {
                 missing.Remove(PayloadDeclaration.HeaderName);

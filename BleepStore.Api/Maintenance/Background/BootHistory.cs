@@ -26,8 +26,8 @@ internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictiona
 {
     public static async ValueTask<BootHistory> ReadAsync(IMetadataStore metadata, NodeBoot current, CancellationToken cancellationToken)
     {
-        // Read the boots before the server list, so that a server that starts between the two reads is not mistaken for one that has stopped.
-        // A server that was removed from the list can no longer commit, so its boot counts as ended.
+        // A boot counts as ended if its server is missing from the server list, because such a server can no longer commit. Read the boots
+        // first. In the opposite order, a server that started between the two reads would appear to have stopped.
         var boots = await metadata.ListBootsAsync(current.Node, cancellationToken);
         var (_, servers) = await metadata.ListServersAsync(cancellationToken);
         HashSet<uint> running = [current.Boot, .. servers.Select(server => server.Boot)];

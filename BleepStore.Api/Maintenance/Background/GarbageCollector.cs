@@ -26,8 +26,8 @@ internal sealed partial class GarbageCollector(
     TimeProvider time,
     ILogger<GarbageCollector> logger)
 {
-    // A batch is committed together with client writes, so it must be small: batches of 256 rows stalled 3,000 PUT/s for half a second. The
-    // deletions of one batch run concurrently and share their fsync calls.
+    // Each batch is committed together with client writes, so a large batch delays them. At 3,000 PUT/s, batches of 256 rows stalled writes
+    // for half a second. The deletions of one batch run concurrently and share their fsync calls.
     private const int RowsPerCommand = 48;
 
     // If several servers share a store, one of them collects all garbage, and each batch takes several round trips.
@@ -66,7 +66,7 @@ internal sealed partial class GarbageCollector(
             _batchSize = metadata.IsShared && entries.Count == _batchSize ? Math.Min(4 * _batchSize, MaxSharedRowsPerCommand) : RowsPerCommand;
             if (entries.Count > 0)
             {
-                // A separate method, so that a server without garbage does not load or JIT-compile it.
+                // CollectAsync is a separate method, so that a server without garbage never loads or JIT-compiles that code.
                 await CollectAsync(entries, held, cancellationToken);
             }
 

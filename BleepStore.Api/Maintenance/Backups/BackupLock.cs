@@ -80,7 +80,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time)
         }
         catch (Exception e) when (e is BackupTargetException or OperationCanceledException)
         {
-            // The next run removes the file as stale.
+            // The lock file could not be deleted. The next run treats it as stale and removes it.
         }
     }
 

@@ -160,7 +160,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         var writer = new SnapshotWriter(catalog, run, parent, rootKey);
         var manifest = await TakeAsync(writer, run, settings, progress, cancellationToken);
 
-        // From here on, garbage collection may delete blobs that are already copied. It must still keep those that are not.
+        // From here on, garbage collection must keep only the blobs that have not been copied to the backup yet.
         reader.KeepOnly(new HeldContent { Others = id => writer.Missing.Contains(new BlobId(id)) });
         progress.Begin("objects", writer.MissingBytes);
         using var copier = new BlobCopier(catalog, run, storage, writer, new Throttle(settings.BytesPerSecond, time));

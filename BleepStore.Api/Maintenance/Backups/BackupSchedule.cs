@@ -56,7 +56,8 @@ internal sealed partial class BackupSchedule(
         {
             status.RecordExisting(latest);
 
-            // A snapshot has a future date if the clock was wrong. Compare the absolute age, so that a date far in the future does not postpone backups.
+            // If the clock was wrong during a backup, that snapshot can be dated in the future. Use the absolute value of its age, so that
+            // a date far in the future does not postpone backups.
             var age = time.GetUtcNow() - latest.TakenAt;
             if (age.Duration() < options.Interval)
             {

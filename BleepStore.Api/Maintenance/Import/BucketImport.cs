@@ -36,8 +36,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         var import = new BucketImport(run, mapping, source, target, await ApplyAsync(settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal), checkpoint: null));
         await import.CopyAsync(cancellationToken);
 
-        // Save no checkpoint if a version is missing from the target and it is unknown whether it was deleted locally. A checkpoint would
-        // count that version as imported, and later runs would report success without copying it.
+        // If a version is missing from the target, this run may be unable to tell whether it was deleted locally or never imported. Save no
+        // checkpoint in that case. A checkpoint would count the version as imported, and later runs would report success without copying
+        // it.
         await ApplyAsync([], import._hasUnconfirmedDeletions ? null : import._ledger.ToCheckpoint(scope));
         return async () =>
         {
@@ -207,7 +208,8 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
         catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
         {
-            // Mark the import as incomplete. The imported version may lack a lock or a tag that protects it from a lifecycle rule.
+            // The update failed, so the imported version may lack a lock or tag that protects it from a lifecycle rule. Mark the import as
+            // incomplete.
             _isIncomplete = true;
             _progress.NotPreserved(Subject(version.Source), $"The copy could not be brought up to date. {ImportRetries.Describe(e)}");
         }

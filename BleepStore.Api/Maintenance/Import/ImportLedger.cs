@@ -43,7 +43,8 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
             _through = source.LastModified > _through ? source.LastModified : _through;
             _accounted = _accounted.Add(digest, 1);
 
-            // The version was overwritten at the source. The previous checkpoint counted the old version, so count the target's copy of that version.
+            // The source has overwritten this version since it was imported. The previous checkpoint counted the old version, which the
+            // target still holds. Count the target's version here, so that the totals match.
             if (plan is { State: VersionState.Outdated, Stored: { Mark: not null } stored })
             {
                 _covered = stored.LastModified <= previous?.Through && !_failedBefore.Contains(digest) ? _covered.Add(DigestOf(stored), 1) : _covered;

@@ -59,7 +59,8 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
             null => VersionState.Missing,
             _ when HasSameData(source, stored) && stored.LastModified == source.LastModified => VersionState.Present,
 
-            // Ignore the timestamps here. A version restored from a backup of the source has a more precise timestamp than the source's listing.
+            // This case does not compare timestamps. The target's version may have been restored from a backup of the source, and its
+            // timestamp is then more precise than the one in the source's listing.
             _ when HasSameData(source, stored) && source.VersionId != ObjectRecord.NullVersion && mark is null => VersionState.Present,
             _ when mark?.Bucket == origin.Bucket && mark.Server == origin.Server => VersionState.Outdated,
             _ => VersionState.Occupied,

@@ -75,7 +75,8 @@ internal sealed class RemoteBucket
         var document = await FindSettingAsync("acl", cancellationToken) is { } text ? S3Documents.Parse(text) : null;
         _ownerId = document?.Element("Owner")?.Text("ID");
 
-        // A document without an owner is not a real ACL. MinIO's is a constant, and Garage's lists the permissions of access keys.
+        // A document without an owner is not a real ACL. MinIO always returns the same placeholder, and Garage returns the permissions of
+        // its access keys.
         var isReal = !string.IsNullOrEmpty(_ownerId) || document?.Descendants("URI").Any() == true;
         HasAcls &= document is null || isReal;
         return document is not null && isReal ? ParseAcl(document) : null;

@@ -46,7 +46,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
     {
         var settings = new RemoteSettings(isMinioMode);
 
-        // The ACL is read first, because it identifies a MinIO server behind a proxy.
+        // A proxy can hide MinIO's Server header, but MinIO can also be recognized by the ACL that it returns. Read the ACL first, so that
+        // the server type is known for the other settings.
         foreach (var setting in ImportedSetting.All.Where(setting => setting.Name != ImportedSetting.Quota).OrderBy(setting => setting.Name != ImportedSetting.Acl))
         {
             await settings.TryAsync(setting.Title, async () => settings.Documents[setting.Name] = await settings.ReadAsync(bucket, setting, targetName, cancellationToken), cancellationToken);

@@ -170,8 +170,8 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
     {
         try
         {
-            // Part numbers can have gaps. To check, request the part whose number equals the part count. With gaps, that part is missing or
-            // does not end the object.
+            // The source's part numbers can have gaps. To detect a gap in an object with N parts, request part N. If there is a gap, part N
+            // is either missing or not the last part of the object.
             var (response, headers) = await retries.RunAsync(() => source.OpenAsync(HttpMethod.Head, version, parts, cancellationToken), cancellationToken);
             response.Dispose();
             var end = string.Create(CultureInfo.InvariantCulture, $"-{version.Size - 1}/{version.Size}");

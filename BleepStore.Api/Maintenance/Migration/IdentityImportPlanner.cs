@@ -42,7 +42,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
         var wrapped = Rewrap(pair.Exported is null ? default : key.WrappedKey, stored, context);
         if (!stored.IsEmpty && !stored.Span.SequenceEqual(wrapped.Span))
         {
-            // The export and the database have different encryption keys under the same ID. Keeping either one would make the other's objects unreadable.
+            // The export and the database have different encryption keys under the same ID. Only one key can be kept, so the objects that
+            // use the other key would become unreadable.
             plan.Report.Add(ImportFinding.DifferentStoreKey, context);
         }
 

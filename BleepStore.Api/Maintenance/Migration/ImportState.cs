@@ -7,8 +7,8 @@ namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>The metadata import state of a database. It is stored as JSON in a store property.</summary>
 /// <param name="Baseline">
-/// The creation time of the newest export that was imported before any server used the database. Rows older than this time therefore came
-/// from an export and were not written locally.
+/// The creation time of the newest export, counting only exports that were imported before any server used the database. A row that is
+/// older than this time came from an export and was not written locally.
 /// </param>
 /// <param name="Pending">The import that has started but not finished, or null.</param>
 internal sealed record ImportState(DateTimeOffset? Baseline, PendingImport? Pending)

@@ -18,8 +18,8 @@ internal sealed class MetadataImport
     private const int RowsPerCommand = 500;
     private const int BytesPerCommand = 512 << 10;
 
-    // Parts are always processed before their object. Writing them first ensures that an imported version always has its parts. Removing
-    // them first ensures that an interrupted import can still find the remaining parts through the object.
+    // An import both writes and removes parts before their object. When writing, this order ensures that an imported version always has its
+    // parts. When removing, the object goes last, so an interrupted import can still use it to find the remaining parts.
     private static readonly SnapshotRowKind[] RemovalOrder =
     [
         SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
@@ -143,7 +143,8 @@ internal sealed class MetadataImport
         }
     }
 
-    // An UnlistedParts entry of a completed upload need not be canceled, because it deletes only parts that the object does not use.
+    // Returns true if the garbage entry would delete data that the imported rows use. For a completed upload, an UnlistedParts entry is
+    // harmless, because it deletes only the parts that the object does not use.
     private bool IsInUse(GarbageEntry entry) => entry switch
     {
         { Segment: { } segment } => _plan.Workspace.Contains(ImportSet.UsedBlob, ImportWorkspace.NameOf(segment)),

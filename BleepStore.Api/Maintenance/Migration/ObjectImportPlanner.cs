@@ -142,8 +142,8 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
     {
         if (Workspace.List(SnapshotRowKind.ManifestChunk, upload.UploadId).Count > 0)
         {
-            // The upload was completed in either the export or the database, so do not keep it open. Aborting it would delete the object's
-            // parts.
+            // Either the export or the database shows that this upload was completed. Do not keep it as an open upload, because aborting it
+            // later would delete the parts of the completed object.
             return;
         }
 

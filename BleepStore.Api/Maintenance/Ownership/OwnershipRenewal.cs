@@ -18,8 +18,8 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
     // every renewal is two Raft commits.
     private static readonly TimeSpan SharedInterval = TimeSpan.FromSeconds(5);
 
-    // The renewal interval of an idle server with remote storage. Renewing while idle limits how long an exact copy of the database holds a
-    // valid token and can pass as the storage's owner.
+    // The renewal interval of an idle server with remote storage. An exact copy of the database holds the same ownership token, so the copy
+    // can pass as the storage's owner until the next renewal. Renewing while idle limits that time.
     private static readonly TimeSpan IdleRemoteInterval = TimeSpan.FromMinutes(5);
 
     private volatile bool _hasWrites;

@@ -49,8 +49,8 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
             return $"The storage belongs to another database ({marker.Database.Path ?? marker.Database.Id}).";
         }
 
-        // If the database recorded in the owner file still exists at its old path, this database is a copy of it. That is allowed only if
-        // the storage was copied too, because the copied database and storage then form an independent store.
+        // The owner file records the path of its database. If a database still exists at that other path, the database that this process
+        // opened is a copy. A copy is allowed only if the storage was copied too, because the two copies then form an independent store.
         return marker.Storage == Storage && marker.Database.Path is { } original && Path.Exists(original) && CanonicalPath.Of(original) != Database.Path
             ? $"The storage belongs to the database at {original}, which still exists."
             : null;

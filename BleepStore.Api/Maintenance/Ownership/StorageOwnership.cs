@@ -76,8 +76,8 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                 return true;
             }
 
-            // Another copy of the metadata may reference blobs from any known boot (server run). Mark those boots as already cleaned up
-            // (swept), so that their blobs are never deleted as unreferenced.
+            // Another copy of the metadata may reference blobs that any earlier boot (server run) wrote. Mark all known boots as swept
+            // (already cleaned up), so that this store never deletes their blobs as unreferenced.
             foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);

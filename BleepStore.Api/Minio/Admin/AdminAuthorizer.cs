@@ -58,7 +58,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
 
     private async Task<PolicyDecision> DecideAsync(AdminCall call, string action, string resource, CancellationToken cancellationToken)
     {
-        // Reject sessions that do not belong to a role, as IAM does. They could create credentials that outlive the session.
+        // A session that does not belong to a role could use admin calls to create credentials that outlive the session. Reject such
+        // sessions, as IAM does.
         if (call.Caller.Session is { Kind: SessionKind.Own or SessionKind.Federated })
         {
             throw AdminErrors.AccessDenied("Temporary credentials can make admin calls only if they belong to a role.");
@@ -69,8 +70,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
             return PolicyDecision.Allow;
         }
 
-        // Count an Allow statement only if it explicitly lists admin: actions. A policy written for AWS can match them through "*" or
-        // NotAction while it withholds IAM access. Such a match must not grant admin access.
+        // A policy written for AWS can match admin: actions by accident, through "*" or NotAction, even though it withholds IAM access.
+        // Such a policy must not grant admin access. Count an Allow statement only if it explicitly lists admin: actions.
         var found = await policies.FindAsync(call.Caller, cancellationToken);
         var named = call.Caller is { User: null, Session: null } ? found
             : found with { Identity = [.. found.Identity.Select(policy => policy with { Statements = policy.Statements.RemoveAll(IsOtherAllow) })] };

@@ -24,7 +24,7 @@ internal sealed class PayloadCipher : IDisposable
     private const byte Argon2ChaCha20 = 1;
     private const byte Pbkdf2AesGcm = 2;
 
-    // The protocol fixes Argon2id's memory at 64 MiB, so only one derivation runs at a time.
+    // MinIO's protocol requires 64 MiB of memory for each Argon2id key derivation. To limit memory use, run only one derivation at a time.
     private readonly SemaphoreSlim _derivation = new(1, 1);
     private int _waiting;
 

@@ -45,7 +45,8 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
 
             if (key.IsAccountRoot && archive.ServiceAccounts?.ContainsKey(key.AccessKey) == true)
             {
-                // Keep the key, because the source still has it. It was skipped because --root-user is missing or wrong, and the report already says so.
+                // The source still has this key, so do not delete it. This import skipped the key only because --root-user is missing or
+                // wrong. The report already mentions that problem.
                 continue;
             }
 

@@ -7,7 +7,10 @@ namespace BleepStore.Api.Operations.Buckets;
 /// holds up to 1,000 records. More concurrency would not improve throughput and would keep those records alive long enough to be promoted
 /// to Gen2. Thread-safe.
 /// </summary>
-/// <param name="slots">The number of concurrent listings shared by all tenants. Another 50% is reserved for tenants with no running listing.</param>
+/// <param name="slots">
+/// The number of concurrent listings that all tenants share. An extra 50% of this number is reserved for tenants that have no running
+/// listing.
+/// </param>
 internal sealed class ListingLimiter(int slots)
 {
     private readonly Lock _lock = new();

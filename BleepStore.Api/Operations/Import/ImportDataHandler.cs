@@ -80,8 +80,8 @@ internal sealed class ImportDataHandler(
             throw ImportProtocol.Invalid("The key must be at most 1,024 bytes, and the version ID at most 256 printable ASCII characters.");
         }
 
-        // Order is the timestamp by which versions are sorted, and every later write in the store gets a higher value. Reject a value far
-        // in the future, because it would push the values of all later writes into the future too.
+        // Order is the timestamp by which versions are sorted. Every later write in the store must get a higher Order, so one value far in
+        // the future would push all later writes into the future too. Reject such a value.
         if (version.Order <= 0 || version.Order > time.GetUtcNow().AddDays(1).UtcTicks)
         {
             throw ImportProtocol.Invalid("The clocks of the import command and the server differ by more than a day.");
@@ -126,8 +126,8 @@ internal sealed class ImportDataHandler(
         var encryption = await CreateKeyAsync(bucket, sent, cancellationToken);
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm });
 
-        // In cloud storage, only the current version may be stored under the object's key. Parts get other names, so write a noncurrent
-        // version as a part.
+        // In cloud storage, only the current version may be stored under the object's key. The storage backend never stores a part under
+        // that key, so write a noncurrent version as if it were a part.
         var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
         var md5 = Convert.ToHexStringLower(body.Md5);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);

@@ -121,8 +121,8 @@ internal sealed class ImportSettingsHandler(
             var isFollowed = merge.State.Source == merge.Request.Source;
             var imported = isFollowed ? merge.State.Settings.GetValueOrDefault(setting.Name) : null;
 
-            // Always apply versioning and Object Lock if they are unset, because imported versions and their
-            // locks require them. Neither setting removes or exposes data.
+            // Imported versions require versioning, and their locks require Object Lock. If the target bucket lacks either setting, always
+            // apply it. That is safe, because neither setting removes or exposes data.
             var isRequired = current is null && setting.Name is ImportedSetting.Versioning or ImportedSetting.Lock;
             if (wanted == current || isRequired || (isFollowed && DigestOf(current) == imported))
             {

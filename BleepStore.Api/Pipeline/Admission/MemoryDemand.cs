@@ -6,8 +6,9 @@ namespace BleepStore.Api.Pipeline.Admission;
 /// <param name="Bytes">The maximum number of bytes that the request buffers while it runs.</param>
 /// <param name="WaitingBytes">The maximum number of bytes that the connection buffers while the request waits.</param>
 /// <param name="Share">
-/// The fraction of memory that the tenant may reserve in total, including this request. It applies to the memory that other tenants are not
-/// using. Cheaper requests get a higher limit, so they can still run when the tenant's large uploads have to wait.
+/// The tenant's memory limit, as a fraction of the memory that other tenants are not using. The tenant's reservations, including this
+/// request, must fit within that limit. Cheaper requests get a higher fraction, so they can still run when the tenant's large uploads have
+/// to wait.
 /// </param>
 internal readonly record struct MemoryDemand(long Bytes, long WaitingBytes, double Share);
 

@@ -56,7 +56,8 @@ internal sealed class FailedSignInLimiter(TimeProvider time, Action<long, string
         return new IPAddress(bytes) + "/64";
     }
 
-    // Suppress execution context flow, so that the report of suppressed records does not inherit the log scope and trace of the request that started the timer.
+    // The timer reports the suppressed audit records. It must not inherit the log scope and trace of the request that started it, so do not
+    // let the execution context flow to it.
     private ITimer StartTimer()
     {
         using var flow = ExecutionContext.SuppressFlow();

@@ -166,8 +166,8 @@ internal sealed partial class BlobWriter(
 
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // The source stream validates the body on the final read, which returns 0 but still needs a nonempty buffer. After all the data has
-        // been read, the space reserved for the checksum serves as that buffer.
+        // The source stream validates the body during its final read. That read returns no data, but it still needs a nonempty buffer. The
+        // unused space for the checksum at the end of this array serves as that buffer.
         var bytes = new byte[length + (dataKey is null ? 0 : EncryptedLayout.TagBytes) + InlineBody.ChecksumBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)

@@ -40,7 +40,8 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
             return true;
         }
 
-        // Admitted writes may have failed or been deleted, so measure again before rejecting.
+        // The cached budget counts every admitted write, including writes that later failed or were deleted. Measure the free space again
+        // before rejecting this write.
         return Measure().TryReserve(bytes);
     }
 

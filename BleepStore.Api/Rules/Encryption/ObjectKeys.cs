@@ -108,7 +108,8 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
                 id.StartsWith("arn:", StringComparison.Ordinal) || Guid.TryParse(id, out _) ? $"Key '{id}' does not exist" : $"Invalid keyId '{id}'"));
         }
 
-        // The built-in alias must always map to store key 1, because objects' encryption records contain the alias and not the key number.
+        // An object's encryption record contains the built-in alias, not the number of the store key. The alias must therefore always map
+        // to store key 1.
         if (isNew)
         {
             await storeKeys.GetCurrentAsync(cancellationToken);

@@ -130,7 +130,8 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
         known => new([.. known.Targets.Where(target => subscribers.Names.Contains(target.Name)).Select(target
             => target.TranslatedRule ?? new EventRule(new EventRoute(target.Name, target.Id).ToString(), target.Events, target.Prefix ?? "", target.Suffix ?? ""))])).Value;
 
-    // A deletion event's name lacks its last component (Delete or DeleteMarkerCreated) until commit time, so also accept any mask that extends the name.
+    // The last component of a deletion event's name (Delete or DeleteMarkerCreated) is not known until commit time. A mask therefore also
+    // matches if it consists of the incomplete name and a further component.
     private static bool Matches(string mask, string notification)
         => EventRule.Covers(mask, notification) || mask.StartsWith(notification + ":", StringComparison.Ordinal);
 }

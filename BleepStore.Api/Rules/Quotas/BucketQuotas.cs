@@ -25,7 +25,8 @@ internal sealed class BucketQuotas(IMetadataStore metadata, ReadOnlyMode readOnl
     {
         ArgumentOutOfRangeException.ThrowIfNegative(Math.Min(quota.MaxBytes ?? 0, quota.MaxObjects ?? 0), nameof(quota));
 
-        // FindAsync also counts the bucket's usage if that has not been done yet, so the quota is enforced exactly as soon as it is stored.
+        // A quota can be enforced exactly only after the bucket's usage has been counted. FindAsync counts the usage if necessary, so call
+        // it before storing the quota.
         if (await FindAsync(name, cancellationToken) is not { Bucket: var bucket })
         {
             return null;

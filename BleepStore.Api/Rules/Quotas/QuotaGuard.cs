@@ -35,8 +35,9 @@ internal sealed class QuotaGuard(IMetadataStore metadata, BucketQuotas quotas)
 
     private async ValueTask<QuotaRoom> ReadObjectRoomAsync(BucketRecord bucket, string key, CancellationToken cancellationToken)
     {
-        // Read the usage before the null version. If a concurrent write adds this key between the two reads, the remaining quota is
-        // overestimated. That is safe, because the metadata command checks the quota again.
+        // Read the bucket's usage first, and then the null version that this write would replace. If a concurrent write adds this key
+        // between the two reads, the result overestimates the remaining quota. That is safe, because the metadata command checks the quota
+        // again.
         var room = await GetRoomAsync(bucket, cancellationToken);
         return bucket.Versioning == VersioningState.Enabled
             ? room

@@ -71,8 +71,8 @@ internal static class RestoreCommand
         {
             var key = RootKeyFile.Open(options, environment, mayCreate: false);
 
-            // A cluster node may have the snapshot's root key in its key file, even though the cluster uses a different root key. That is
-            // sufficient, because the node re-encrypts the secrets at its first startup.
+            // On a cluster node, the snapshot's root key may be in the node's key file while the cluster uses a different root key. The
+            // restore can proceed in that case, because the node re-encrypts the secrets at its first startup.
             var fileKey = options.Cluster is not null && File.Exists(options.RootKeyPath) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : null;
             if (key.Includes(needed) || fileKey?.Includes(needed) == true)
             {

@@ -168,7 +168,8 @@ internal static class RootKeyFile
         }
     }
 
-    // Ignore an unreadable directory. In that case the operator provided the key file, so this process does not need to sync it.
+    // If this process cannot read the directory, the operator must have provided the key file. The directory then needs no sync, so ignore
+    // the access error.
     private static void TrySyncDirectoryOf(string path)
     {
         try

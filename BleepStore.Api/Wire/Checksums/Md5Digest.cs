@@ -181,8 +181,8 @@ internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposa
         Blocks = data.Length / Md5Rounds.BlockBytes;
     }
 
-    // Saves the trailing partial block. An earlier partial block is never overwritten. If that block is still incomplete, FillBlock has
-    // consumed all the data, so there is nothing to save.
+    // Saves the trailing partial block. This never overwrites an earlier partial block: if that block is still incomplete, FillBlock has
+    // already consumed all the data, and nothing is left to save.
     private void SaveTail(ReadOnlySpan<byte> data)
     {
         data[(data.Length - (data.Length % Md5Rounds.BlockBytes))..].CopyTo(_tail);

@@ -57,7 +57,7 @@ internal static class EncodedWords
         return words.ToString();
     }
 
-    // Line breaks must be encoded, but count as ASCII when choosing between Q and Base64.
+    // Used to choose between Q encoding and Base64. For that choice, line breaks count as plain ASCII, although they must be encoded too.
     private static bool NeedsEncoding(char c) => c >= '\u007F' || (c < ' ' && c is not ('\t' or '\r' or '\n'));
 
     private static void AddWords(StringBuilder words, ReadOnlySpan<char> text, bool isQuoted)

@@ -81,7 +81,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
             return name;
         }
 
-        // Corrupt manifests remain candidates, so that the restore fails instead of silently using an older snapshot.
+        // Exclude only the snapshots that are known to come from another copy of the store. A snapshot with a corrupt manifest can still be
+        // selected. The restore then fails instead of silently using an older snapshot.
         var own = (await backups.FindLatestAsync(repository.Target, cancellationToken))?.Timeline;
         var foreign = snapshots.Where(snapshot => snapshot.Timeline != own).Select(snapshot => snapshot.Name);
         return BackupRepository.FindSnapshot((await repository.ListSnapshotsAsync(cancellationToken)).RemoveRange(foreign), selector)

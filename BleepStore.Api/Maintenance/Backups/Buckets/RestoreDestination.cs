@@ -58,8 +58,8 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
         return bucket;
     }
 
-    // Imported versions keep another server's version IDs. Only a bucket with an import state accepts such IDs in every request, so store
-    // an empty import state.
+    // A version that was originally imported has another server's version ID. Some requests accept such an ID only if the bucket has an
+    // import state, so give the bucket an empty import state.
     private async Task AllowImportedVersionIdsAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
         var command = new SetBucketConfiguration

@@ -58,7 +58,8 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
             return (steps, !wasCurrent && existing is not null && !HasSameContent(existing, version));
         }
 
-        // Unless versioning is enabled, writing a new version replaces the null version. That version can contain data even if a delete marker hides it.
+        // Unless versioning is enabled, a write replaces the key's null version. The null version can contain data even if a delete marker
+        // hides it, so check the null version too.
         var replacesData = !latest.IsDeleteMarker
             || (bucket.Versioning != VersioningState.Enabled
                 && await metadata.FindVersionAsync(bucket.BucketId, version.Key, ObjectRecord.NullVersion, cancellationToken) is { IsDeleteMarker: false } hidden
@@ -76,7 +77,8 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         _ => x.Encryption?.KeyId == y.Encryption?.KeyId,
     };
 
-    // A version that is deleted during the read also looks corrupt. The repair command then finds it gone and does nothing.
+    // If a version is deleted while this method reads it, the method reports it as corrupt. That is harmless: the repair command finds that
+    // the version no longer exists and does nothing.
     private async Task<bool> IsCorruptAsync(ObjectRecord version, CancellationToken cancellationToken)
     {
         try

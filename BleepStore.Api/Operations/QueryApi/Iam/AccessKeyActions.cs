@@ -115,8 +115,8 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
             : QueryResponse.Success;
     }
 
-    // Key usage is not tracked. The AccessKeyLastUsed element is omitted, because an element without a date means "never used", and
-    // cleanup scripts delete such keys.
+    // This server does not track when a key was last used. An AccessKeyLastUsed element without a date means "never used", and cleanup
+    // scripts delete such keys. The response therefore omits the element.
     private async ValueTask<QueryResponse> GetOwnerAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var accessKey = GetKeyId(request);

@@ -95,9 +95,9 @@ internal sealed class MinioActions
     {
         if (AuthorizedBy.TryGetValue(action, out var other))
         {
-            // If a Deny statement's NotAction exempts an action such as s3:GetObject or s3:ListBucket, the corresponding action for
-            // versions is exempt too. s3:DeleteObjectVersion is the exception, because MinIO checks separately whether that action is
-            // denied.
+            // A Deny statement can use NotAction to exempt an action such as s3:GetObject or s3:ListBucket. The version-specific form of
+            // that action is then exempt too. This does not apply to s3:DeleteObjectVersion, because MinIO checks separately whether that
+            // action is denied.
             return statement.Matches(other) || (statement.Matches(action) && (!statement.IsNotAction || action == "s3:DeleteObjectVersion"));
         }
 

@@ -81,7 +81,8 @@ internal sealed class MinioPolicyTranslator
     {
         try
         {
-            // A policy without the current Version must be rewritten, because MinIO expands its variables and AWS does not.
+            // If a policy does not declare the current Version, MinIO still expands its policy variables, but AWS does not. Such a policy
+            // must be rewritten.
             var parsed = PolicyDocument.Parse(text, _bucket is null ? PolicyKind.Identity : PolicyKind.Bucket, _bucket);
             return parsed.IsCurrentVersion ? null : new PolicyException("The policy has no version.");
         }

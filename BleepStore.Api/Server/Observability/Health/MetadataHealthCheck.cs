@@ -12,8 +12,8 @@ internal sealed class MetadataHealthCheck(IMetadataStore store, RootKey? rootKey
     {
         await store.CheckHealthAsync(cancellationToken);
 
-        // Check that this server can still decrypt secrets. Another server may have rotated the root key. A rotation checks for running
-        // servers first, but cannot detect read-only ones.
+        // Before a server rotates the root key, it checks that no other server is running. That check cannot detect read-only servers, so
+        // the key may have changed while this server was running. Verify that this server can still decrypt secrets.
         if (rootKey is not null && store.IsShared && await store.ListCredentialsAsync(after: null, limit: 1, cancellationToken) is [var credential])
         {
             _ = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));

@@ -20,8 +20,8 @@ internal sealed class HealthGauges
 
     private IEnumerable<Measurement<int>> Read()
     {
-        // Instrument callbacks cannot wait. A Prometheus scrape refreshes the health report first, but an OTLP export sees the previous
-        // report.
+        // An instrument callback cannot await, so start a refresh and return the last health report. A Prometheus scrape has already
+        // refreshed that report. An OTLP export has not, and gets the previous report.
         _ = RefreshAsync(CancellationToken.None);
         return _report?.Entries.Select(entry => new Measurement<int>(
             entry.Value.Status switch { HealthStatus.Healthy => 0, HealthStatus.Degraded => 1, _ => 2 },
