@@ -150,7 +150,8 @@ public sealed class ReaderRegistry
                 return;
             }
 
-            // Record the pinned content before releasing the sequence. The garbage collector reads the two in the opposite order, so it always sees at least one.
+            // Record the pinned content before releasing the sequence number. The garbage collector reads the sequence number first and the
+            // content second, so it always sees at least one of the two protections.
             Volatile.Write(ref _content, content);
             Volatile.Write(ref _sequence, long.MaxValue);
         }

@@ -125,8 +125,8 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 : new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // A delete marker expires only if it is the key's only version, as it was when the rules were evaluated. Any version written since would be
-        // newer, so it is enough to check that the delete marker is still the newest.
+        // A delete marker expires only if it is the key's only version. That was true when the rules were evaluated. Any version written
+        // since then would be newer than the marker, so it is enough to check that the marker is still the newest version.
         var version = transaction.FindVersion(BucketId, key, order);
         if (version is null || isNewest != (expiration.Kind == ExpirationKind.Marker) || !version.Tags.SequenceEqual(expiration.Version.Tags))
         {

@@ -60,8 +60,8 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
             current = transaction.FindObject(BucketId, Version.Key);
         }
 
-        // If an old version was being replaced, it is already removed, so this insertion must not fail. Check() has ruled out every reason
-        // to reject it.
+        // This insertion must not fail, because any version that it replaces has already been removed. Check() has ruled out every reason
+        // to reject the insertion.
         return new RestoreVersion
         {
             Time = Time,

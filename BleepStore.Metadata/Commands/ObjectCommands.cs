@@ -70,8 +70,8 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
         if (Retry is not null && transaction.FindOperation(Retry.Id) is { } remembered
             && remembered.Fingerprint.Span.SequenceEqual(Retry.Fingerprint.Span))
         {
-            // This is a retry of a write that already succeeded, so the object keeps the first attempt's data. Discard this attempt's
-            // blobs. The exception is a blob that already belongs to an object, which happens if this exact command was applied before.
+            // This is a retry of a write that already succeeded. The object keeps the first attempt's data, so discard this attempt's
+            // blobs. If this exact command was applied before, its blobs already belong to an object and must be kept.
             foreach (var segment in Object.Segments)
             {
                 if (segment.Kind != SegmentKind.Inline && transaction.FindBlobOwner(segment.BlobId) is null)

@@ -111,7 +111,8 @@ public sealed record ExpandDeletedBucket : MetadataCommand<int>
     /// <inheritdoc/>
     public override bool IsLarge => true;
 
-    // Splitting yields one command with a lower limit. That is enough, because the caller repeats this command until the result is 0.
+    // Instead of splitting the work, return a single command with a lower limit. No work is lost, because the caller repeats the command
+    // until its result is 0.
 
     /// <inheritdoc/>
     internal override CommandParts<int>? Split(int rows)

@@ -15,8 +15,8 @@ internal static class CosmosConnection
         var isEmulator = options.Service.IsEmulator || (options.Credential is null
             ? options.ConnectionString.Contains("AccountEndpoint=http://", StringComparison.OrdinalIgnoreCase)
             : new Uri(options.ConnectionString).IsLoopback);
-        // The SDK resends writes only if endpoint discovery is on, and preventing that requires a custom HTTP client. The SDK cannot
-        // disable certificate validation on a custom client, so turn discovery off when validation is disabled.
+        // With endpoint discovery on, the SDK can resend a write, and only a custom HTTP client can prevent that. However, the SDK cannot
+        // disable certificate validation on a custom client. If validation is disabled, turn discovery off instead.
         var discoversEndpoints = !isEmulator && !options.ConnectionString.Contains("DisableServerCertificateValidation=true", StringComparison.OrdinalIgnoreCase);
         var settings = new CosmosClientOptions
         {

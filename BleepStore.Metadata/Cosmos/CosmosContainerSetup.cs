@@ -11,7 +11,7 @@ internal static class CosmosContainerSetup
     private const string RootPath = "/*";
     private const string TimeToLiveRemedy = "Set its default time to live to -1 (on, with no default).";
 
-    // This value lets individual items expire without setting a default. Tombstones (items that mark deleted rows) rely on expiration.
+    // With a default TTL of -1, an item expires only if it has its own TTL. Tombstones (items that mark deleted rows) rely on such a TTL.
     private const int NoDefaultExpiration = -1;
 
     /// <summary>Returns the container. An existing container is only read, so opening it needs no management permissions.</summary>

@@ -48,8 +48,8 @@ internal static class CosmosFaults
     /// <summary>Translates a failed transactional batch.</summary>
     public static RowStoreException Of(TransactionalBatchResponse response)
     {
-        // The SDK hides the substatus of a single operation. Authorization applies to the whole batch, so a 403 for one operation means
-        // that the storage quota is exceeded.
+        // The SDK hides the substatus of an individual operation in a batch. An authorization error would apply to the whole batch, so a
+        // 403 for only one operation must mean that the storage quota is exceeded.
         var isFull = response.StatusCode == HttpStatusCode.Forbidden && response.Any(result => result.StatusCode == HttpStatusCode.FailedDependency);
         var retryAfter = response.Select(result => result.RetryAfter).Append(response.RetryAfter ?? TimeSpan.Zero).Max();
         return Of(response.StatusCode, isFull ? PartitionIsFull : NumberOf(response.Headers, SubStatusHeader), response.ErrorMessage ?? "The batch failed", retryAfter, isCommit: true);

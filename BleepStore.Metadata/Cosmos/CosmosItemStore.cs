@@ -30,7 +30,7 @@ internal sealed class CosmosItemStore(Container container, TimeProvider time) : 
         {
             await using var content = stored.ToStream();
             var options = new ItemRequestOptions { IfMatchEtag = item.ETag, EnableContentResponseOnWrite = false };
-            // An upsert would ignore the ETag of an item that has expired.
+            // Use create or replace instead of upsert. If the item has expired, an upsert would ignore the ETag condition.
             using var response = item.ETag is null
                 ? await container.CreateItemStreamAsync(content, new PartitionKey(id), options, token)
                 : await container.ReplaceItemStreamAsync(content, id, new PartitionKey(id), options, token);
@@ -54,7 +54,8 @@ internal sealed class CosmosItemStore(Container container, TimeProvider time) : 
     private static Item ToItem(RowKey key, CosmosItem stored)
         => new(key, stored.Value, stored.Lock is null ? null : new RowKey(Convert.FromHexString(stored.Lock)), stored.ETag ?? throw MissingETag());
 
-    // Without an ETag, the next write would try to create the item. The resulting conflict would be mistaken for a released lock.
+    // A missing ETag must be an error. Without an ETag, the next write would try to create the item and get a conflict. The caller would
+    // mistake that conflict for a released lock.
     private static RowStoreException MissingETag() => new(RowStoreFault.Unknown, "Cosmos DB returned an item without an ETag.");
 
     // Retry each throttled request here. One operation needs many requests, and if the caller had to repeat them all, it might never finish

@@ -135,9 +135,9 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
                 return item.Value;
             }
 
-            // The record is gone, so the transaction either aborted or finished after the item was read. Read the item again. If the
-            // transaction aborted, the item still has its old value. If the item has been rewritten, its value was the committed one at the
-            // time of that write. Either value is correct.
+            // If the transaction record no longer exists, the transaction either aborted or finished after the item was read. In that case,
+            // read the item again. After an abort, the item still has its old value. If the item has been rewritten, that write stored the
+            // value that was committed at the time. Either value is a correct result.
             return records[id] is { } record ? ValueOf(item, record) : (await items.ReadAsync(item.Key, cancellationToken)).Value;
         }));
     }
@@ -210,7 +210,8 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         }
     }
 
-    // Every write to a locked item removes the lock, so the lock is also gone if this write conflicts.
+    // The caller can ignore a conflict. A conflict means that another writer changed the item, and every write to a locked item removes the
+    // lock.
     private Task<Item?> ReleaseAsync(Item locked, TransactionRecord? record, CancellationToken cancellationToken)
         => items.TryWriteAsync(locked with { Value = ValueOf(locked, record), Lock = null }, cancellationToken);
 

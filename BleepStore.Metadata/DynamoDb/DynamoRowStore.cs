@@ -26,8 +26,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     private readonly DynamoTransactionTracker _transactions;
     private readonly DynamoClock _clock;
 
-    // Caches a row only after the transaction that wrote it has finished. To commit on a value that is not cached, the writer must first
-    // read the row, and that read waits for the transaction.
+    // A row enters this cache only after the transaction that wrote it has finished. If a commit is conditional on a row that is not
+    // cached, the writer must first read that row. The read waits for the row's transaction to finish.
     private readonly RowVersionCache _versions;
     private volatile RowLayout? _layout;
 
@@ -104,8 +104,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     /// <remarks>
-    /// The caller checks that the guard rows (optimistic locks) are unchanged, to prove that its earlier reads were consistent. DynamoDB
-    /// can expose a transaction's data before its write to the guard, so first check that no transaction is still writing the guards.
+    /// To prove that its earlier reads were consistent, the caller checks that the guard rows (optimistic locks) are unchanged. However,
+    /// DynamoDB can expose a transaction's data rows before it exposes the changed guard. This method therefore first checks that no
+    /// transaction is still writing the guards.
     /// </remarks>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadDurableAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
         => await _reader.AreIdleAsync(await GetLayoutAsync(cancellationToken), [.. keys.Where(key => (RowKind)key.Bytes[0] == RowKind.Guard)], cancellationToken)
@@ -123,8 +124,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
         void Collect(RowKey key, Item item)
         {
-            // A later query of the same scan can return a row again. Keep the newer item: once its transaction has finished, so has the
-            // older one.
+            // One scan can send several queries, and a later query can return the same row again. Keep only the newer item. Once the newer
+            // item's transaction has finished, the older item's transaction has finished too.
             if (RowKeys.IsVersioned(key))
             {
                 versioned[key] = item;
@@ -171,9 +172,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
             return false;
         }
 
-        // One row of the transaction, the anchor, lists all the others (see DynamoStamp). Prefer this process's lane row, which every
-        // commit rewrites. The next commit then soon proves that this one has finished, and other processes rarely have to read the long
-        // list.
+        // One row of the transaction, the anchor, lists all the other rows (see DynamoStamp). Prefer this process's lane row as the anchor,
+        // because every commit rewrites that row. A newer version of the lane row proves that this transaction has finished, so other
+        // processes rarely have to read the long list.
         var expected = commit.Conditions.ToDictionary(condition => condition.Key, condition => condition.Expected);
         var anchor = commit.Conditions.Select(condition => condition.Key).FirstOrDefault(key => (RowKind)key.Bytes[0] == RowKind.Lane, commit.Conditions[0].Key);
         var actions = new List<TransactWriteItem>(commit.Changes.Count);
@@ -217,8 +218,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
     private static VersionedValue VersionOf(Item item) => new(item[Value].B.ToArray(), DynamoKeys.NumberOf(item[DynamoKeys.Version]));
 
-    // A TransactionConflict on the first action (the anchor row) does not count, so the request is retried. The usual cause is this
-    // writer's own earlier request, which DynamoDB is still applying.
+    // A TransactionConflict on the first action (the anchor row) usually means that DynamoDB is still applying this writer's own earlier
+    // request. Return false for that case, so that the request is retried.
     private static bool IsConflict(TransactionCanceledException cancelled)
         => cancelled.CancellationReasons is [{ Code: not "TransactionConflict" }, ..] reasons
             && reasons.Exists(reason => reason.Code is "ConditionalCheckFailed" or "TransactionConflict");
@@ -258,7 +259,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
         }
     }
 
-    // The SDK gives each transaction an idempotency token, so a request that it resends cannot report its own success as a conflict.
+    // The SDK may resend a transaction that has already succeeded. Each transaction has an idempotency token, so DynamoDB does not report
+    // the resent request as a conflict.
     private async Task<bool> TryWriteAsync(List<TransactWriteItem> actions, CancellationToken cancellationToken)
     {
         try

@@ -28,8 +28,8 @@ internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProv
         => Task.WhenAll(rows.Values.GroupBy(stamp => stamp.Anchor).Select(
             stamps => ConfirmAsync(layout, stamps.Key, stamps.Max(stamp => stamp.AnchorVersion), rows.GetValueOrDefault(stamps.Key), cancellationToken)));
 
-    // Wait here instead of failing. If the caller retried, it would read a newer transaction of the same busy writer, and might never catch
-    // up.
+    // Waits for the transaction to finish instead of failing the read. If the writer is busy, each retry of the read would find a newer
+    // unfinished transaction, and the caller might never succeed.
     private async Task ConfirmAsync(RowLayout layout, RowKey anchor, long version, DynamoStamp? stamp, CancellationToken cancellationToken)
     {
         var attempt = _retries.Begin();

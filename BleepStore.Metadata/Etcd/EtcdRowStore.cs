@@ -109,7 +109,8 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
     {
-        // --max-txn-ops limits comparisons and writes separately, and every compared row is also written.
+        // etcd applies --max-txn-ops to comparisons and writes separately. Every compared row is also written, so if the writes fit within
+        // the limit, the comparisons fit too.
         var request = new TxnRequest();
         request.Compare.AddRange(commit.Conditions.Select(condition => condition.Expected is { } expected
             ? new Compare { Target = Compare.Types.CompareTarget.Value, Key = _keys.Of(condition.Key), Value = UnsafeByteOperations.UnsafeWrap(expected) }
@@ -135,8 +136,8 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
-            // etcd can apply the transaction that exceeds the quota and still report an error. Each transaction writes every key that it
-            // compares. If the first condition still holds, the transaction was not applied.
+            // etcd can apply the transaction that exceeds the quota and still report an error. A transaction writes every key that it
+            // compares, so applying it makes its own conditions false. If the first condition still holds, the transaction was not applied.
             if (await IsKnownToHoldAsync(request.Compare[0], cancellationToken))
             {
                 throw;

@@ -51,7 +51,7 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
             (start, revision) = (end, revision == 0 ? page.Header.Revision : revision);
         }
 
-        // Drop the hint at the end of the range, so that polling an empty queue takes only one request.
+        // The scan has reached the end of the range, so drop the hint. Without a hint, polling an empty queue takes only one request.
         _hints.TryRemove(to, out _);
         return new RowPage(rows, HasMore: false);
     }

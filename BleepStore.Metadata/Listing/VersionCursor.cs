@@ -54,8 +54,8 @@ internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor
             _hasObject = objects.MoveNext();
         }
 
-        // Check whether the key still has a newer version. If the versions on the previous page have since been deleted, the next one is
-        // now the latest.
+        // The previous page listed newer versions of this key, but they may have been deleted since. Check whether one still exists. If
+        // none does, the next version in the listing is now the latest.
         hasNewer = hasNewer
             || (versions.Seek(KeyBound.At(bound.Key)) && versions.Key == bound.Key && versions.Current.Order >= bound.BelowOrder);
         _hasVersion = versions.Seek(bound);

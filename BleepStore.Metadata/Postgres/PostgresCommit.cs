@@ -19,7 +19,8 @@ internal static class PostgresCommit
     /// <summary>Returns the rows of the first statement. Takes ownership of the connection.</summary>
     public static async ValueTask<List<T>> RunAsync<T>(NpgsqlConnection connection, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode, CancellationToken cancellationToken)
     {
-        // Canceling a commit that is waiting for a standby would make it visible to readers. Leave it running, and only stop waiting for it.
+        // If a commit is canceled while it waits for a standby, it becomes visible to readers. On cancellation, therefore, stop waiting for
+        // the commit but leave it running.
         var commit = ExecuteAsync(connection, statements, decode);
         try
         {
@@ -36,7 +37,8 @@ internal static class PostgresCommit
     {
         await using (connection)
         {
-            // If an administrator cancels the wait, PostgreSQL reports success with a warning. The warning has no code, and its text is localized.
+            // If an administrator cancels the wait for the standbys, PostgreSQL reports success with a warning. The warning has no code and
+            // its text is localized, so recognize it by the routine that raised it.
             var isOnlyLocal = false;
             connection.Notice += (_, e) => isOnlyLocal |= e.Notice.Routine == "SyncRepWaitForLSN";
             await using var batch = new NpgsqlBatch(connection) { Timeout = 0, BatchCommands = { new NpgsqlBatchCommand(Settings) } };

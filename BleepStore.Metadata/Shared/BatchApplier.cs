@@ -100,8 +100,8 @@ internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer row
     {
         if (scope.IsBlocked)
         {
-            // Another process has closed a bucket that this command uses. Closing a bucket is a write to the control row, so reserving that
-            // row lets this command run before the bucket is closed again.
+            // Another process has blocked writes to a bucket that this command uses (see BucketCloser). Blocking a bucket requires a write
+            // to the control row. Reserve that row, so that the other process cannot block the bucket again before this command has run.
             batch.WantedGuards.Add(Guards.Control);
             return true;
         }

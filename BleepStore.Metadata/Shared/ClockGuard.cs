@@ -55,8 +55,8 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         }
         else if (command is PutObject or EnqueueWrite or CreateUpload or PutPart or CompleteUpload or DeleteObjects)
         {
-            // These writes can start a retention or expiration period but never end one, so they proceed even if the reference clock is
-            // unreachable. They do not query the reference clock again while the two clocks agree.
+            // These writes can start a retention or expiration period but never end one, so they may proceed even if the reference clock is
+            // unreachable. As long as the last reading agrees with the local clock, they reuse that reading regardless of its age.
             if (IsRefreshDue(command.Time, TimeSpan.MaxValue))
             {
                 await RefreshAsync().WaitAsync(cancellationToken);
@@ -108,7 +108,7 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         }
         catch (RowStoreException)
         {
-            // Keep the previous reading. The reference clock cannot be earlier than that reading.
+            // Keep the previous reading. It is still a valid lower bound for the reference clock's current time.
         }
     }
 

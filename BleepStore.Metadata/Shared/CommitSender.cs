@@ -47,8 +47,8 @@ internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinat
                 return lane.Value.Batch == batch;
             }
 
-            // The earlier request may still be in progress. It is conditional on the lane row, so rewriting that row stops it from
-            // succeeding later.
+            // The commit request may still be in flight. The commit is conditional on this process's lane row, so rewrite that row to
+            // ensure that the commit cannot succeed later.
             await lanes.RewriteAsync(view.Number, lane, sequence: 0, cancellationToken);
         }
     }

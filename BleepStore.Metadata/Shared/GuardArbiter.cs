@@ -93,8 +93,9 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     private bool IsLost(RowKey guard)
         => _conflicts >= ConflictsBeforeReserving && _expected.TryGetValue(guard, out var expected) && !RowCommitBuilder.AreEqual(expected, loader.FindGuard(guard));
 
-    // A lease is timed from when its reservation becomes first in line for the guard, so a stopped process delays the others only once. A
-    // process that has closed a bucket ignores reservations of the control row, because their owners are waiting for that bucket to reopen.
+    // Returns true if another process has reserved the guard and its lease has not expired. The lease starts when that reservation becomes
+    // first in line for the guard, so a stopped process delays the others only once. If this process has closed a bucket, it ignores
+    // reservations of the control row. The processes that made those reservations are waiting for this process to reopen the bucket.
     private bool IsReserved(RowKey guard)
         => !(guard.Equals(Guards.Control) && view.Control.Value.FindClosure(view.Owner) is not null)
             && _ahead.Exists(peer => peer.Reservation.Guards.Contains(guard) && _waiting.Observe(peer.Lane, peer.Reservation.Ticket) < peer.Reservation.Lease);

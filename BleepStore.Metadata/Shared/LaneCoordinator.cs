@@ -11,8 +11,8 @@ namespace BleepStore.Metadata.Shared;
 /// <param name="store">The database in which to rewrite lanes, or null if this process is read-only.</param>
 internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimeProvider timers)
 {
-    // A lane counts as idle if it has not changed for this many round trips. A busy process commits sooner, and rewriting its lane would
-    // only make it repeat its batch.
+    // A lane counts as idle if it has not changed for this many round trips. A busy process commits within that time. Rewriting the lane of
+    // a busy process would only force that process to repeat its batch.
     private const int IdleRoundTrips = 10;
 
     private static readonly TimeSpan MinIdleTime = TimeSpan.FromMilliseconds(50);
@@ -146,8 +146,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
         return lanes.Count > 0;
 
-        // During a barrier (idleTime is zero), ignore a reservation of the control row. The process that made the reservation usually
-        // cannot commit anyway: the caller has blocked writes to a bucket (see BucketCloser), and that process is waiting to write to it.
+        // During a barrier (idleTime is zero), the caller has blocked writes to a bucket (see BucketCloser). A process that has reserved
+        // the control row is usually waiting to write to that bucket, so it cannot commit. Do not wait for the lease of such a reservation.
         TimeSpan LeaseOf(LaneRow lane) => lane.Reservation is { } reservation && !(idleTime == TimeSpan.Zero && reservation.Guards.Contains(Guards.Control)) ? reservation.Lease : default;
     }
 }

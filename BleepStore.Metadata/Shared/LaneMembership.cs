@@ -10,8 +10,8 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
 {
     private const int LeaveAttempts = 5;
 
-    // Applies only to command-line tools; a server is evicted when its heartbeats stop. A tool that is still running joins again with its
-    // next command.
+    // A command-line tool that has been idle for this long is evicted from the store. If the tool is still running, it joins again with its
+    // next command. This timeout does not apply to servers, which are evicted when their heartbeats stop.
     private static readonly TimeSpan IdleToolTimeout = TimeSpan.FromSeconds(30);
 
     private readonly StallTimer _idle = new(timers);

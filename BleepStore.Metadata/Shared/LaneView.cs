@@ -6,8 +6,9 @@ namespace BleepStore.Metadata.Shared;
 /// </summary>
 internal sealed class LaneView(long owner, TimeProvider timers)
 {
-    // Each survey raises this process's sequence number to the highest of any lane. This interval therefore limits how far the slowest busy
-    // lane, and with it the watermark, can lag.
+    // How often a busy process reads the other lanes. After each read, the process raises its own sequence number to the highest one that
+    // it found. The watermark (the sequence number up to which all commands have committed) follows the slowest busy lane, so this interval
+    // limits how far the watermark can lag.
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly List<Versioned<LaneRow>> _lanes = [];

@@ -105,7 +105,8 @@ internal sealed class LaneWriter
     {
         if (IsEvicted)
         {
-            // The previous attempt noticed the eviction before it failed. An evicted server must not rejoin; only a command-line tool may.
+            // The previous attempt found that another process had evicted this server, and then failed. Do not try again, because an
+            // evicted server must not rejoin the store. Only a command-line tool may rejoin.
             return false;
         }
 
@@ -117,8 +118,8 @@ internal sealed class LaneWriter
         var batch = await _applier.ApplyAsync(isAnnouncing ? [] : commands, cancellationToken);
         if (_view.Self is null || _closer.NeedsBarrier)
         {
-            // Start over. Either another process has removed this one, or an earlier commit with an unknown outcome turns out to have
-            // closed a bucket, which requires a barrier.
+            // Start over in two cases. In the first, another process has removed this process from the store. In the second, an earlier
+            // commit with an unknown outcome turns out to have closed a bucket, so a barrier (see BucketCloser) must run first.
             return false;
         }
 

@@ -21,7 +21,8 @@ internal static class MergedScan
             return await scanPrefix(prefixes[0], range);
         }
 
-        // Request the mean share plus two standard deviations, so that a second round is rarely needed.
+        // Each prefix holds a random share of the page's rows. Request the mean share plus two standard deviations from each prefix, so
+        // that a second round of queries is rarely needed.
         var mean = (double)range.Limit / prefixes.Count;
         var share = Math.Min(range.Limit, (int)Math.Ceiling(mean + (2 * Math.Sqrt(mean))));
         var pending = prefixes.Select(prefix => (Prefix: prefix, Range: range with { Limit = share })).ToList();
@@ -36,7 +37,8 @@ internal static class MergedScan
             pending = [];
             foreach (var (query, page) in queried.Zip(pages).Where(result => result.Second is { HasMore: true, Rows.Count: > 0 }))
             {
-                // The unread rows of this prefix sort after the last row read from it, so they can fill only the rest of the page.
+                // The unread rows of this prefix sort after the last row that was read from it. They can therefore occupy only the page
+                // positions after that row, so request at most that many more rows.
                 var last = page.Rows[^1];
                 var positions = range.Limit - (rows.BinarySearch(last, KeyComparer.Instance) + 1);
                 if (positions > 0)
@@ -53,8 +55,8 @@ internal static class MergedScan
         return new RowPage([.. rows.Take(range.Limit)], hasMore || rows.Count > range.Limit);
     }
 
-    // Retry only the failed queries, for as long as each round completes at least one more. The caller's retry would repeat all queries,
-    // and while the database is throttling, they would rarely all succeed at once.
+    // While the database is throttling, all queries rarely succeed at once, and a retry by the caller would repeat all of them. This method
+    // therefore retries only the failed queries. It continues for as long as each round completes at least one more query.
     private static async Task<RowPage[]> QueryAllAsync(List<Func<Task<RowPage>>> queries)
     {
         var tasks = queries.ConvertAll(query => query());

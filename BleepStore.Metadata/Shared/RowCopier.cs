@@ -225,7 +225,7 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         }
         catch (IOException)
         {
-            // The registration expires if it is not renewed.
+            // The copier could not unregister. That is harmless, because the registration expires when it is no longer renewed.
         }
     }
 

@@ -42,8 +42,8 @@ internal sealed class RowLayout
             return [];
         }
 
-        // Lane rows (one per writing process) are few and heavily written, so two of them should not share a prefix. Their numbers are
-        // consecutive and spread more evenly than a hash.
+        // Lane rows (one per writing process) are few and heavily written, so two of them should not share a prefix. Lane numbers are
+        // consecutive, so choosing the prefix by lane number spreads the rows more evenly than a hash would.
         return (RowKind)key.Bytes[0] == RowKind.Lane ? Prefixes[key.Bytes[^1] % PrefixCount] : Hash(key.Bytes.AsSpan(0, GroupLength(key) ?? key.Bytes.Length));
     }
 

@@ -138,8 +138,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         return taken;
     }
 
-    // Some rows can stay cached even with several writers: buckets, their base counters and this process's counters. Another process that
-    // changes them always changes the control row too, which clears the cache.
+    // Some rows can stay cached even with several writers: buckets, their base counters and this process's counters. If another process
+    // changes one of these rows, it also changes the control row. A change to the control row clears the cache.
     private Dictionary<RowKey, ReadOnlyMemory<byte>?> CacheOf(RowKey key)
         => view.IsAlone || (RowKind)key.Bytes[0] is RowKind.Bucket || ((RowKind)key.Bytes[0] is RowKind.Counters && (RowKeys.LaneOf(key) ?? view.Number) == view.Number)
             ? _retained

@@ -35,7 +35,8 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
             var (_, allocated) = FileCalls.Measure(_path) ?? (0, sizeBytes);
             if (allocated >= sizeBytes)
             {
-                // Allocated but not yet filled. Fill it in place, since another process could take the space if the file were deleted.
+                // The reserve file has its disk space but has not been filled yet. Fill the existing file. If the file were deleted and
+                // created again, another process could take the space.
                 _filler = SpaceFiller.Start(_path, sizeBytes);
                 return;
             }

@@ -44,8 +44,8 @@ public sealed partial class SqliteMetadataStore
 
     /// <inheritdoc/>
     /// <remarks>
-    /// Also verifies the key order and the indexes. Checksums do not reveal such errors if the file was already corrupt when they were
-    /// added.
+    /// Also verifies the key order and the indexes. If the file was already corrupt when page checksums were added to it, the checksums
+    /// cannot reveal that corruption.
     /// </remarks>
     public ValueTask VerifyAsync(CancellationToken cancellationToken) => VerifyAsync("PRAGMA integrity_check(1)", cancellationToken);
 

@@ -111,7 +111,7 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
         catch (SqliteException)
         {
-            // The disk failed, or the schema does not have the flag yet.
+            // The flag could not be cleared, because the disk failed or the schema does not have the flag yet.
         }
 
         if (_isMarked)

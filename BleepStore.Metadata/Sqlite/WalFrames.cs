@@ -14,8 +14,8 @@ internal static class WalFrames
 
     /// <summary>Returns true if an invalid frame precedes a commit that is known to have been synced.</summary>
     /// <remarks>
-    /// A commit is known to be synced if it has several frames and another valid frame follows it. A one-frame commit may not be, because
-    /// <see cref="SqliteWal.Mark"/> writes such commits without a sync.
+    /// A commit is known to be synced if it has several frames and another valid frame follows it. A commit with only one frame may be
+    /// unsynced, because <see cref="SqliteWal.Mark"/> writes such commits without a sync.
     /// </remarks>
     public static bool HasCorruptCommit(string walPath, bool hasPageChecksums)
     {
@@ -39,8 +39,8 @@ internal static class WalFrames
             var isCommit = frame[4..8].ContainsAnyExcept((byte)0);
 
             // A frame can pass SQLite's checksum even though the page's trailer (BleepStore's own checksum) never reached the disk. The
-            // rest of the page is intact in that case. IsWalFlagPage can therefore still tell whether this is the one kind of commit that
-            // is never synced, the one from SqliteWal.Mark.
+            // only commit that is never synced is the one from SqliteWal.Mark. The rest of the page is intact, so IsWalFlagPage can still
+            // tell whether the frame belongs to that commit.
             var hasStaleTrailer = isValid && hasPageChecksums && !PageChecksum.IsValidFrame(frame);
             followsSync = isValid && isCommit && (isInTransaction || (hasStaleTrailer && !PageChecksum.IsWalFlagPage(frame[FrameHeaderBytes..])));
             (isInTransaction, hasInvalidFrame, previous) = (isValid && !isCommit, hasInvalidFrame || !isValid || hasStaleTrailer, stored);
