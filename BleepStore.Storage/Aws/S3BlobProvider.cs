@@ -224,7 +224,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         }
         catch (AmazonS3Exception e) when (e.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized)
         {
-            // Credentials that are limited to the prefix cannot list the whole bucket, so report no uploads.
+            // Credentials that are limited to the store's prefix cannot list the uploads of the whole bucket. Return an empty list in that
+            // case.
             return [];
         }
     }

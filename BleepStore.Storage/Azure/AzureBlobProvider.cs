@@ -190,7 +190,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         _ => FaultKind.Rejected,
     };
 
-    // SDK messages list all response headers after the first line.
+    // In an SDK error message, the first line is followed by all response headers. Keep only the first line.
     private static string FirstLine(string message) => message.Split('\n')[0].TrimEnd();
 
     private static BlobId? TagOf(IDictionary<string, string>? metadata)

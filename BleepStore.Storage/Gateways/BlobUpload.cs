@@ -158,7 +158,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
         }
         catch (ProviderFaultException e) when (e.Kind == FaultKind.NotFound)
         {
-            // An earlier attempt deleted the staging object, but its response was lost.
+            // An earlier attempt already deleted the staging object, but the provider's response to that attempt was lost.
         }
 
         return new ObjectName(target.Name, version);

@@ -226,8 +226,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return;
         }
 
-        // With "naming: key", an upload is named after its S3 key, so the name does not show which server run started it. Treat such an
-        // upload as abandoned once it is old enough.
+        // With "naming: key", an upload is named after its S3 key, so its name does not show which server run started it. Such an upload
+        // counts as abandoned once it is older than MaxUploadAge.
         var cutoff = _time.GetUtcNow() - MaxUploadAge;
         await _calls.WaitForInFlightRequestsAsync(cancellationToken);
         string? next = null;
@@ -275,8 +275,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoredBlob> CopyWholeAsync(StoredBlob source, BlobAddress address, CancellationToken cancellationToken)
     {
-        // Only plain data is stored under its S3 key. Data with embedded checksums is named by its blob id, because other programs could
-        // not read it anyway.
+        // Other programs cannot read data that has embedded checksums, so such a copy is named by its blob id. Only plain data is stored
+        // under its S3 key.
         var locator = ObjectLocator.Of(source);
         var target = locator.Format is PlainFormat ? TargetOf(address) : new NewObject(address.Id.ToString());
         try

@@ -12,8 +12,8 @@ namespace BleepStore.Storage.Local;
 /// synced and then renamed, so a partial blob is never visible.
 /// </summary>
 /// <remarks>
-/// A delete must be durable when it returns, because the caller then drops its record of the blob. If the blob reappeared after a crash, it
-/// could use space forever: the scan for unreferenced blobs checks each server run's blobs only once.
+/// A delete must be durable when it returns, because the caller then drops its record of the blob. The scan for unreferenced blobs checks
+/// each server run's blobs only once, so a blob that reappeared after a crash could use space forever.
 /// </remarks>
 public sealed class LocalObjectStorage : IObjectStorage
 {

@@ -23,7 +23,8 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
 
     public ValueTask WriteAsync(byte[] content, CancellationToken cancellationToken)
     {
-        // If the disk was unmounted, the temporary directory is missing and nothing is written to the mount point.
+        // Write through the temporary directory. If the disk was unmounted, that directory is missing, so the write fails instead of
+        // creating a file in the empty mount point.
         var temporary = Path.Join(root.Temporary, IOwnerFile.Name);
         try
         {

@@ -232,7 +232,8 @@ public sealed class StorageRoot : IDisposable
         while (found);
     }
 
-    // Matches only names that BleepStore creates, because the root may already have had a .tmp folder with another program's files.
+    // The root may already have had a .tmp folder with another program's files. Match only the names that BleepStore creates, so that those
+    // files are left alone.
     private static bool IsTemporaryName(string name)
         => name == IOwnerFile.Name
             || BlobId.TryParse(name, out _)
@@ -254,7 +255,8 @@ public sealed class StorageRoot : IDisposable
         }
         catch (UnauthorizedAccessException)
         {
-            // BleepStore would not have created the root in a directory that it cannot read, so there is nothing to sync.
+            // This process cannot read the parent directory, so BleepStore did not create the root there. The parent therefore needs no
+            // sync.
         }
     }
 

@@ -222,8 +222,8 @@ internal sealed class Pack
 
     /// <summary>Deletes the pack if it has no live blobs.</summary>
     /// <remarks>
-    /// The directory is synced before the blobs are reported as gone, because otherwise a power loss could bring them back. The marks that
-    /// an earlier process wrote to delete them may exist only in the page cache.
+    /// An earlier process may have marked the blobs as deleted without syncing the marks, so a power loss could bring the blobs back. This
+    /// method therefore syncs the directory before it reports the blobs as deleted.
     /// </remarks>
     public void RemoveIfEmpty()
     {
