@@ -77,8 +77,8 @@ internal sealed class DeliveryTracker(string target, DispatchContext dispatch) :
         var letters = batch.Select(end => end.Letter).OfType<DeadLetter>().ToImmutableArray();
         if (letters.Length > 0)
         {
-            // Stop tracking the events before they become dead letters. Otherwise, one that is requeued immediately would be skipped as
-            // still in flight.
+            // Stop tracking the events before they become dead letters. A dead letter can be requeued immediately. If the event were still
+            // tracked at that point, the dispatcher would consider it in flight and skip it.
             Untrack(letters.Select(letter => letter.Event.Place));
             await dispatch.Metadata.ExecuteAsync(new GiveUpEvents { Time = dispatch.Time.GetUtcNow(), Letters = letters }, CancellationToken.None);
         }

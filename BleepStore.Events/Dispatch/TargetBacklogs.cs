@@ -72,7 +72,8 @@ internal sealed class TargetBacklogs(IMetadataStore metadata, ImmutableArray<str
     }
 
     // Returns a lower bound of the target's backlog, so that a stale count never blocks a write or evicts an event. The page counts may
-    // include events that have since been delivered. Those could belong to any target, so subtract all of them.
+    // include events that have since been delivered. It is unknown which targets those events belonged to, so assume that all of them
+    // belonged to this target and subtract them.
     private long PendingOf(int target) => targets.Length == 1 ? _total : _counts[target] - Math.Max(0, _counted - _total);
 
     private async Task CountNewEventsAsync(CancellationToken cancellationToken)
@@ -99,7 +100,8 @@ internal sealed class TargetBacklogs(IMetadataStore metadata, ImmutableArray<str
 
     private async Task RecountAsync(CancellationToken cancellationToken)
     {
-        // Events are normally delivered oldest first. Recount each target's pages from its oldest, and stop at the first page whose count is unchanged.
+        // Events are normally delivered oldest first. For each target, recount its pages starting with the oldest, and stop at the first
+        // page whose count is unchanged.
         for (var target = 0; target < targets.Length && _counted != _total; target++)
         {
             for (var index = NextPageOf(target, 0); index < _pages.Count; index = NextPageOf(target, index + 1))

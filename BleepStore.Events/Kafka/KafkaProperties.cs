@@ -97,7 +97,8 @@ internal static class KafkaProperties
 
     private static bool IsEncrypted(string protocol) => protocol.EndsWith("ssl", StringComparison.OrdinalIgnoreCase);
 
-    // Maps each property alias to its canonical name, so that a property set through an alias still overrides the default and is still validated.
+    // Reads the user's properties and replaces each alias with the property's canonical name. Otherwise, a property that is set through an
+    // alias would not override the default or be validated.
     private static Dictionary<string, string> Read(SinkSettings settings)
     {
         var properties = new Dictionary<string, string>(StringComparer.Ordinal);

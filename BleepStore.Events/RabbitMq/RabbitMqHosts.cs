@@ -48,7 +48,8 @@ internal sealed partial class RabbitMqHosts(string[] urls, SinkTls tls)
         };
         if (factory.Ssl.Enabled)
         {
-            // Setting an amqps:// URI makes the client accept a certificate for any host.
+            // When the RabbitMQ client is given an amqps:// URI, it accepts a certificate for any host. Turn host name verification back
+            // on.
             factory.Ssl.AcceptablePolicyErrors = SslPolicyErrors.None;
             factory.Ssl.ServerName = url.IdnHost;
             factory.Ssl.CertificateValidationCallback = (_, certificate, chain, errors) => tls.Verify(certificate, chain, errors);

@@ -92,7 +92,8 @@ internal sealed class RedisSink : IEventSink
             catch (RedisConnectionException e)
                 when (mayRetry && e is { FailureType: ConnectionFailureType.UnableToResolvePhysicalConnection, InnerException: null } && !redis.IsConnected)
             {
-                // The client can report a failed connection before it has recorded the cause. Retry, so that the error names the cause.
+                // The Redis client can report a failed connection before it has recorded the cause. Wait and retry, so that the next
+                // exception includes the cause.
                 await Task.Delay(DelayWithoutCause, cancellationToken);
             }
         }
@@ -109,8 +110,9 @@ internal sealed class RedisSink : IEventSink
         .. message.TraceHeaders.SelectMany(header => new[] { header.Name, header.Value }),
     ];
 
-    // WAIT covers only the writes made on its own connection, and it has no key that would route it to the stream's shard. XADD and WAIT are
-    // therefore sent to the same server, without redirection. The result is trusted only if the connection was not replaced between the two commands.
+    // WAIT covers only the writes made on its own connection. It also has no key, so the client cannot route it to the stream's shard. Send
+    // XADD and WAIT to the same server, without redirection. Trust the result only if the connection was not replaced between the two
+    // commands.
     private async Task AddAndReplicateAsync(IConnectionMultiplexer redis, EventMessage message)
     {
         var server = redis.GetServer((RedisKey)_stream, flags: CommandFlags.DemandMaster);

@@ -38,7 +38,7 @@ internal sealed class WebhookClient(SinkSettings settings, SinkTls tls) : IAsync
         ConnectTimeout = SinkConventions.RequestTimeout,
         SslOptions = tls.Apply(new SslClientAuthenticationOptions()),
 
-        // Disable the HTTP client's span, which would export the URL. The path of a webhook is often a secret.
+        // The path of a webhook URL is often a secret. The HTTP client's tracing span would export that URL, so disable the span.
         ActivityHeadersPropagator = null,
 
         // Recycle connections to pick up DNS changes.
