@@ -14,7 +14,8 @@ internal static class HostArguments
         "azure:deployment",
     ];
 
-    // Aspire has its own settings in the Azure and Dashboard sections.
+    // The configuration sections that only this AppHost uses. The Azure and Dashboard sections are not listed, because Aspire also has
+    // settings in them.
     private static readonly string[] ExclusiveSections = ["s3", "admin", "cluster", "data", "shutdown"];
 
     private static readonly string[] Credentials = ["parameters:access-key", "parameters:secret-key"];

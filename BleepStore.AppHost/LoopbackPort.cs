@@ -46,7 +46,8 @@ internal static class LoopbackPort
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            // Bind without listening: a concurrently forked child briefly inherits the socket, and a listener would block the port.
+            // Bind the socket but do not listen. If another thread starts a child process at this moment, the child briefly inherits the
+            // socket. An inherited listening socket would block the port.
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
             return port;
         }

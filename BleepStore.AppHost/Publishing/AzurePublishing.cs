@@ -23,7 +23,8 @@ internal static class AzurePublishing
         {
             Parameters =
             {
-                // azd fills in userPrincipalId. Its presence tells azd that this Bicep module creates the Container Apps environment.
+                // azd fills in the value of userPrincipalId. The presence of this parameter tells azd that this Bicep module creates the
+                // Container Apps environment.
                 ["userPrincipalId"] = "",
                 ["accessKey"] = builder.AddSecret("access-key", new() { MinLength = 20, Lower = false, Special = false }),
                 ["secretKey"] = builder.AddSecret("secret-key", new() { MinLength = 40, Special = false }),
@@ -47,9 +48,9 @@ internal static class AzurePublishing
         };
         app.WithOutputsOf(platform, "environmentId", "identityName", "identityClientId", "postgresHost", "blobEndpoint", "vaultUri");
 
-        // azd ignores these two settings and takes the server's environment variables from app.bicep. The settings are a safeguard for
-        // tools that deploy the server without Bicep: the server then has no PostgreSQL connection string and fails to start. Without
-        // these settings, it would create a store on the container's temporary disk.
+        // azd ignores these two settings and takes the server's environment variables from app.bicep. Other tools may deploy the server
+        // without Bicep. By default, such a server would create a store on the container's temporary disk. With these settings, it fails to
+        // start instead, because it has no PostgreSQL connection string.
         return server.WithAnnotation(new DeploymentTargetAnnotation(app))
             .WithSetting("metadata.engine", "postgres")
             .WithSetting("storage.backend", "azure");

@@ -73,7 +73,8 @@ internal static class ServerDefaults
         directory ??= FindPathInEnvironment("BLEEPSTORE__DATA");
         foreach (var variable in (string[])["BLEEPSTORE__METADATA__SQLITE__PATH", "BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"])
         {
-            // If a data directory is set, clear the inherited path, which would conflict with it. If not, pass the path on as an absolute path.
+            // The server inherits this environment variable. If a data directory is set, the variable would conflict with it, so clear the
+            // variable. Otherwise, pass the variable on as an absolute path.
             if (FindPathInEnvironment(variable) is { } path)
                 server.WithEnvironment(variable, directory is null ? path : "");
         }
@@ -96,7 +97,7 @@ internal static class ServerDefaults
         return server;
     }
 
-    // The server runs in its project directory, so resolve relative paths here.
+    // The server runs in its own project directory, where a relative path would point elsewhere. Make the path absolute.
     private static string? FindPathInEnvironment(string variable)
         => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } path ? Path.GetFullPath(path) : null;
 
