@@ -10,8 +10,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Minio;
 
 /// <summary>
-/// Adds each object's headers and tags to a listing that has <c>metadata=true</c>, as <c>mc find --tags</c> and <c>--metadata</c> request. A caller
-/// sees only the values that it could also read with HeadObject and GetObjectTagging.
+/// Adds each object's headers and tags to a listing if the request has <c>metadata=true</c>. <c>mc find --tags</c> and
+/// <c>mc find --metadata</c> send that parameter. A caller sees only the values that it could also read with HeadObject and
+/// GetObjectTagging.
 /// </summary>
 internal sealed class ListingMetadata(Authorizer authorizer) : IListingExtension
 {

@@ -10,7 +10,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>Writes events in MinIO's JSON format, and collects the values that this format needs in addition to AWS's.</summary>
+/// <summary>Writes events in MinIO's JSON format, and collects the extra values that the AWS format does not need.</summary>
 internal sealed class MinioEventFormat(BleepStoreOptions options, IMetadataStore metadata) : IEventDetails
 {
     private const string Principal = "principal";

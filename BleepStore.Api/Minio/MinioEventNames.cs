@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>Translates between the names of the events that the server raises and MinIO's names for them.</summary>
+/// <summary>Translates between this server's event names and MinIO's event names.</summary>
 internal static class MinioEventNames
 {
     // AWS has no events for retention and legal hold changes. These internal names are chosen so that no AWS notification rule matches them.

@@ -13,14 +13,17 @@ internal enum TransactionState : byte
 }
 
 /// <summary>The item that decides whether a transaction of <see cref="PartitionedLayout"/> has committed.</summary>
-/// <param name="Rows">The rows that the transaction may have locked. Only a committed record has their new values, where null deletes the row.</param>
+/// <param name="Rows">
+/// The rows that the transaction may have locked. The new row values are stored only if the state is Committed. In that state, a null
+/// value means that the row is deleted.
+/// </param>
 internal sealed record TransactionRecord(TransactionState State, IReadOnlyDictionary<RowKey, ReadOnlyMemory<byte>?> Rows)
 {
     private const byte KeyPrefix = byte.MaxValue;
     private const int RandomBytes = 16;
     private const int NoValue = -1;
 
-    /// <summary>The start of the key range of records, which sorts after all rows.</summary>
+    /// <summary>The lower bound for transaction record keys. It sorts after all row keys.</summary>
     public static RowKey FirstKey { get; } = new([KeyPrefix]);
 
     /// <summary>Returns a bound that sorts after the keys of all transactions that started before the given time.</summary>

@@ -12,7 +12,7 @@ internal static class KeyJoin
 {
     private const int LookupPageSize = 8;
 
-    /// <summary>Joins the listings. The target's must be sorted. A source key that arrives out of order is looked up separately.</summary>
+    /// <summary>Joins the listings. The target listing must be sorted. An out-of-order source key is looked up separately.</summary>
     /// <param name="listTarget">Lists the target by prefix and page size.</param>
     public static async IAsyncEnumerable<KeyPair<TTarget>> JoinAsync<TTarget>(
         IAsyncEnumerable<RemoteVersion> source,

@@ -23,7 +23,7 @@ internal sealed class RemoteListing(S3Endpoint endpoint, ImportRetries retries, 
     /// <summary>Whether the server stated that the bucket has never had versioning.</summary>
     public bool IsUnversioned => isVersioned == false;
 
-    /// <summary>Lists versions and delete markers. Those of one key are adjacent and newest first.</summary>
+    /// <summary>Lists versions and delete markers. Entries with the same key are adjacent, newest first.</summary>
     public async IAsyncEnumerable<RemoteVersion> ListAsync(string prefix, int pageSize, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         for ((string?, string?)? position = (null, null); position is { } current;)

@@ -30,7 +30,7 @@ internal sealed class RemoteSettings(bool isMinioMode)
     /// <summary>Notes on the settings that were rewritten in an equivalent form.</summary>
     public List<(string Title, string Change)> Translations { get; } = [];
 
-    /// <summary>Whether the server supports quotas, but did not report the bucket's.</summary>
+    /// <summary>Whether the source server supports quotas, but this bucket's quota could not be read.</summary>
     public bool IsQuotaUnknown { get; private set; }
 
     /// <summary>Whether a setting that may restrict public access could not be read.</summary>
@@ -73,7 +73,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
         return settings;
     }
 
-    // Only MinIO's admin API reports a quota. Credentials without access to it are normal for an import, so an error is only a note.
+    // Only MinIO's admin API reports a quota. Import credentials often lack access to that API, so an error does not fail the import.
+    // The quota is reported as "not checked" instead.
     private async Task ReadMinioQuotaAsync(RemoteBucket bucket, CancellationToken cancellationToken)
     {
         try
