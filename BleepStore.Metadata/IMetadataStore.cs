@@ -149,7 +149,7 @@ public interface IMetadataStore : IAsyncDisposable
 
     /// <summary>
     /// Reads the garbage collection queue up to sequence <paramref name="upTo"/>, oldest first. New rows always have sequence numbers above
-    /// <see cref="PublishedSequence"/>. A cursor (<paramref name="after"/>) that does not pass that number therefore never skips a new row.
+    /// <see cref="PublishedSequence"/>. To avoid skipping new rows, keep the cursor (<paramref name="after"/>) at or below that number.
     /// </summary>
     ValueTask<ImmutableArray<GarbageEntry>> ReadGarbageAsync(
         (long Sequence, int Ordinal)? after, long upTo, int limit, CancellationToken cancellationToken);
@@ -185,8 +185,9 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<BootRecord>> ListBootsAsync(uint node, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Lists the registered servers with their latest heartbeats. Also returns a sequence number, <c>AsOf</c>. All commands up to that
-    /// number committed before the list was read, so they are visible to any server that joins too late to be in the list.
+    /// Lists the registered servers with their latest heartbeats. Also returns a sequence number, <c>AsOf</c>. All commands up to
+    /// <c>AsOf</c> were committed before the list was read. A server that joins later is not in the list, but it is guaranteed to see
+    /// those commands.
     /// </summary>
     ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
         => ValueTask.FromResult((PublishedSequence, ImmutableArray<ServerRecord>.Empty));
