@@ -8,6 +8,7 @@ var root = new RootCommand("Benchmark S3 servers and compare BleepStore with min
 root.Subcommands.Add(new LoadCommand());
 root.Subcommands.Add(new BarsCommand());
 root.Subcommands.Add(new ScaleCommand());
+root.Subcommands.Add(new PeersCommand());
 root.Subcommands.Add(new MicroCommand());
 root.Subcommands.Add(new SpikeCommand());
 root.Subcommands.Add(new PostgresCommand());

@@ -31,37 +31,22 @@ internal sealed class ScaleCommand : Command
     };
 
     private readonly ByteSizeOption _size = new("--size", "0") { Description = "Object size, or 0 for both 1KiB and 64KiB" };
-    private readonly Option<double> _seconds = Positive("--seconds", "Seconds per round", 4.0);
-    private readonly Option<double> _longSeconds = Positive("--long-seconds", "Seconds of each pause and of the sustained overwrites", 45.0);
-    private readonly Option<double> _warmup = Positive("--warmup", "Seconds of warmup before the first round", 5.0);
-    private readonly Option<double> _delay = Positive("--delay", "Milliseconds added to each round trip to PostgreSQL", 10.0);
-    private readonly Option<int> _rounds = Positive("--rounds", "Number of interleaved rounds", 3);
+    private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round", 4.0);
+    private readonly PositiveOption<double> _longSeconds = new("--long-seconds", "Seconds of each pause and of the sustained overwrites", 45.0);
+    private readonly PositiveOption<double> _warmup = new("--warmup", "Seconds of warmup before the first round", 5.0);
+    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Most seconds of load to send before a comparison while JIT compilation is still running", 120);
+    private readonly PositiveOption<double> _delay = new("--delay", "Milliseconds added to each round trip to PostgreSQL", 10.0);
+    private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
 
     public ScaleCommand()
         : base("scale", "Start PostgreSQL and several servers, and check the targets for scaling writes. Exits 1 if a request fails or an update is lost.")
     {
-        foreach (var option in (Option[])[_server.AcceptExistingOnly(), _baseline.AcceptExistingOnly(), _only, _size, _seconds, _longSeconds, _warmup, _delay, _rounds])
+        foreach (var option in (Option[])[_server.AcceptExistingOnly(), _baseline.AcceptExistingOnly(), _only, _size, _seconds, _longSeconds, _warmup, _jitSeconds, _delay, _rounds])
         {
             Options.Add(option);
         }
 
         SetAction(RunAsync);
-    }
-
-    private static Option<T> Positive<T>(string name, string description, T defaultValue)
-        where T : System.Numerics.INumber<T>
-    {
-        var option = new Option<T>(name) { HelpName = "N", Description = description, DefaultValueFactory = _ => defaultValue };
-        option.CustomParser = result =>
-        {
-            if (!T.TryParse(result.Tokens[0].Value, System.Globalization.CultureInfo.InvariantCulture, out var value) || !T.IsFinite(value) || value <= T.Zero)
-            {
-                result.AddError($"{name}: '{result.Tokens[0].Value}' is not a positive number.");
-            }
-
-            return value;
-        };
-        return option;
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
@@ -78,7 +63,8 @@ internal sealed class ScaleCommand : Command
             TimeSpan.FromMilliseconds(parsed.GetValue(_delay)),
             new LoadSettings { Connections = ConnectionsPerServer, Warmup = TimeSpan.FromSeconds(parsed.GetValue(_warmup)), Duration = TimeSpan.FromSeconds(parsed.GetValue(_seconds)) },
             parsed.GetValue(_rounds),
-            TimeSpan.FromSeconds(parsed.GetValue(_longSeconds)));
+            TimeSpan.FromSeconds(parsed.GetValue(_longSeconds)),
+            TimeSpan.FromSeconds(parsed.GetValue(_jitSeconds)));
         long[] sizes = parsed.GetValue(_size) is > 0 and var size ? [size] : [1 << 10, 64 << 10];
         var output = parsed.InvocationConfiguration.Output;
         await output.WriteLineAsync(Machine.Describe().ToString());

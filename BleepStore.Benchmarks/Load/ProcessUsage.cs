@@ -10,7 +10,33 @@ internal static class ProcessUsage
 
     /// <summary>Returns the total user and system CPU time of the processes.</summary>
     public static TimeSpan Cpu(IEnumerable<int> processIds)
-        => TimeSpan.FromTicks(processIds.Sum(id => CpuTicks(id) * (TimeSpan.TicksPerSecond / TicksPerSecond)));
+        => TimeSpan.FromTicks(processIds.Sum(id => CpuTicks(ReadStat(id)) * (TimeSpan.TicksPerSecond / TicksPerSecond)));
+
+    /// <summary>Returns a process and its direct children, such as a cluster node's etcd member.</summary>
+    public static IEnumerable<int> WithChildren(int processId)
+    {
+        var parent = processId.ToString(CultureInfo.InvariantCulture);
+        var all = Directory.GetDirectories("/proc").Select(path => int.TryParse(Path.GetFileName(path), CultureInfo.InvariantCulture, out var id) ? id : 0);
+        return all.Where(id => id == processId || (id > 0 && IfRunning(() => Split(ReadStat(id))[1]) == parent));
+    }
+
+    /// <summary>Returns the CPU time of each .NET background compiler thread, by thread ID. These threads exit when they are idle.</summary>
+    public static Dictionary<int, TimeSpan> CompilerCpu(IEnumerable<int> processIds)
+    {
+        var found = new Dictionary<int, TimeSpan>();
+        foreach (var id in processIds)
+        {
+            foreach (var thread in IfRunning(() => Directory.GetDirectories(PathOf(id, "task"))) ?? [])
+            {
+                if (IfRunning(() => File.ReadAllText(Path.Combine(thread, "stat"))) is { } stat && stat.Contains("(.NET Tiered", StringComparison.Ordinal))
+                {
+                    found[int.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture)] = TimeSpan.FromSeconds(CpuTicks(stat) / (double)TicksPerSecond);
+                }
+            }
+        }
+
+        return found;
+    }
 
     /// <summary>Returns the current resident memory in bytes.</summary>
     public static long Resident(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmRSS:"));
@@ -34,11 +60,28 @@ internal static class ProcessUsage
         }
     }
 
-    private static long CpuTicks(int id)
+    private static T? IfRunning<T>(Func<T> read)
+        where T : class
     {
-        // Skip the second field, a parenthesized program name that may contain any character.
-        var text = File.ReadAllText(PathOf(id, "stat"));
-        var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
+        try
+        {
+            return read();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The process has exited or belongs to another user.
+            return null;
+        }
+    }
+
+    private static string ReadStat(int id) => File.ReadAllText(PathOf(id, "stat"));
+
+    // Skip the second field, a parenthesized program name that may contain any character.
+    private static string[] Split(string stat) => stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
+
+    private static long CpuTicks(string stat)
+    {
+        var fields = Split(stat);
         return long.Parse(fields[11], CultureInfo.InvariantCulture) + long.Parse(fields[12], CultureInfo.InvariantCulture);
     }
 

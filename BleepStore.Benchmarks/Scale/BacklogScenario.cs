@@ -28,7 +28,7 @@ internal static class BacklogScenario
                 return Task.CompletedTask;
             },
             run.Cancellation);
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var servers = await deployment.StartSharedAsync(Schema, 3, run.Cancellation, webhook: new Uri(webhook.Urls.First()));
         await using var database = NpgsqlDataSource.Create(deployment.Database);
 

@@ -18,7 +18,9 @@ internal sealed record ScaleServer(ChildServer Process, S3Endpoint Endpoint)
 }
 
 /// <summary>Starts the processes of one scenario. Disposal ends them and deletes their data.</summary>
-internal sealed class Deployment(ScaleSettings settings) : IAsyncDisposable
+/// <param name="tested">The server executable.</param>
+/// <param name="delay">The time added to each round trip to PostgreSQL.</param>
+internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsyncDisposable
 {
     private const string AccessKey = "bleepstore";
     private const string SecretKey = "bleepstore-secret";
@@ -46,8 +48,8 @@ internal sealed class Deployment(ScaleSettings settings) : IAsyncDisposable
     public async Task<ScaleServer[]> StartSharedAsync(string schema, int count, CancellationToken cancellationToken, bool isDelayed = true, string? program = null, Uri? webhook = null)
     {
         _postgres ??= await TemporaryPostgres.StartAsync(cancellationToken);
-        _proxy ??= new DelayProxy(_postgres.Port, settings.Delay);
-        _provider ??= await StartAsync(settings.Program, new { metadata = new { engine = "memory" }, storage = new { backend = "memory" } }, cancellationToken);
+        _proxy ??= new DelayProxy(_postgres.Port, delay);
+        _provider ??= await StartAsync(tested, new { metadata = new { engine = "memory" }, storage = new { backend = "memory" } }, cancellationToken);
         _provider.CreateBucket();
         var aws = new { bucket = Bucket, prefix = schema + "/", region = Region, endpoint_url = _provider.Endpoint.Url, access_key_id = AccessKey, secret_access_key = SecretKey };
         var metadata = new { engine = "postgres", postgres = new { schema, connection_string = TemporaryPostgres.ConnectionString(isDelayed ? _proxy.Port : _postgres.Port) } };
@@ -57,20 +59,32 @@ internal sealed class Deployment(ScaleSettings settings) : IAsyncDisposable
         var servers = new ScaleServer[count];
         for (var i = 0; i < count; i++)
         {
-            servers[i] = await StartAsync(program ?? settings.Program, configuration, cancellationToken);
+            servers[i] = await StartAsync(program ?? tested, configuration, cancellationToken);
         }
 
         servers[0].CreateBucket();
         return servers;
     }
 
+    /// <summary>Starts a single node with default settings.</summary>
+    public async Task<ScaleServer> StartSingleAsync(CancellationToken cancellationToken)
+    {
+        var server = await StartAsync(tested, new { }, cancellationToken);
+        server.CreateBucket();
+        return server;
+    }
+
     /// <summary>Starts a cluster that stores its data on local disks.</summary>
-    public async Task<ScaleServer[]> StartClusterAsync(int count, CancellationToken cancellationToken)
+    /// <param name="code">The <c>storage.code</c>, or null for the default.</param>
+    public async Task<ScaleServer[]> StartClusterAsync(int count, CancellationToken cancellationToken, string? code = null)
     {
         var first = FreePorts.Find(count * PortsPerNode);
         var peers = Enumerable.Range(0, count).Select(i => new { id = FormattableString.Invariant($"n{i}"), addr = FormattableString.Invariant($"127.0.0.1:{first + (i * PortsPerNode)}") }).ToArray();
-        var nodes = await Task.WhenAll(peers.Select(peer => StartAsync(
-            settings.Program, new { cluster = new { enabled = true, node_id = peer.id, bind_addr = "127.0.0.1", secret = new string('c', 64), peers } }, cancellationToken)));
+        var nodes = await Task.WhenAll(peers.Select(peer =>
+        {
+            var cluster = new { enabled = true, node_id = peer.id, bind_addr = "127.0.0.1", secret = new string('c', 64), peers };
+            return StartAsync(tested, code is null ? new { cluster } : new { cluster, storage = new { code } }, cancellationToken);
+        }));
         nodes[0].CreateBucket();
         return nodes;
     }

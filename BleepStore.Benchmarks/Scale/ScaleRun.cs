@@ -38,6 +38,13 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     /// </summary>
     public async Task<LoadResult[]> CompareAsync(params (string Name, ScaleServer[] Servers)[] groups)
     {
+        _progress.Show("waiting for JIT compilation");
+        var servers = groups.SelectMany(group => group.Servers).Distinct().ToArray();
+        if (!await JitWarmup.RunAsync(duration => PutAsync(servers, settings.Load with { Warmup = TimeSpan.Zero, Duration = duration }), settings.JitLimit))
+        {
+            Note($"JIT compilation had not finished before the first round.");
+        }
+
         var probes = groups.Select(group => new Probe(group.Name, load => PutAsync(group.Servers, load), settings.Load));
         var rounds = await InterleavedRounds.RunAsync([.. probes], settings.Rounds, _progress.Show, cancellationToken);
         return [.. groups.Select(group => Show(group.Name, LoadResult.MedianOf(rounds[group.Name])))];

@@ -7,7 +7,7 @@ internal static class ThroughputScenarios
 {
     public static async Task ServersAsync(ScaleRun run)
     {
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var results = await run.CompareAsync(
             ("1 server", await deployment.StartSharedAsync("one", 1, run.Cancellation)),
             ("3 servers", await deployment.StartSharedAsync("three", 3, run.Cancellation)));
@@ -17,7 +17,7 @@ internal static class ThroughputScenarios
 
     public static async Task QuotaAsync(ScaleRun run)
     {
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var limited = await deployment.StartSharedAsync("limited", 3, run.Cancellation);
         await Deployment.SetQuotaAsync(limited[0], run.Cancellation);
         var results = await run.CompareAsync(("no quota", await deployment.StartSharedAsync("unlimited", 3, run.Cancellation)), ("quota", limited));
@@ -32,7 +32,7 @@ internal static class ThroughputScenarios
             return;
         }
 
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var results = await run.CompareAsync(
             ("baseline", await deployment.StartSharedAsync("baseline", 1, run.Cancellation, isDelayed: false, run.Settings.Baseline)),
             ("this build", await deployment.StartSharedAsync("tested", 1, run.Cancellation, isDelayed: false)));
@@ -47,7 +47,7 @@ internal static class ThroughputScenarios
     {
         for (var number = 1; number <= 3; number++)
         {
-            await using var deployment = new Deployment(run.Settings);
+            await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
             var servers = await deployment.StartSharedAsync("paused", 3, run.Cancellation);
             var (before, during) = await MeasurePauseAsync(run, servers[number - 1], [.. servers.Where(server => server != servers[number - 1])]);
             run.CheckP99($"Latency of the other servers while server {number} is paused", run.Show("during the pause", during), "before", before, atMost: 2);
@@ -56,7 +56,7 @@ internal static class ThroughputScenarios
 
     public static async Task ClusterAsync(ScaleRun run)
     {
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var nodes = await deployment.StartClusterAsync(3, run.Cancellation);
 
         // The etcd leader may be faster than the followers, so run the full load against one node at a time and use the median result.

@@ -11,6 +11,7 @@ internal sealed partial class ChildServer : IAsyncDisposable
     private const int SigStop = 19;
 
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly Process _process;
     private readonly StringBuilder _log = new();
@@ -20,6 +21,8 @@ internal sealed partial class ChildServer : IAsyncDisposable
         _process = process;
         process.OutputDataReceived += CaptureOutput;
         process.ErrorDataReceived += CaptureOutput;
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
     }
 
     public Uri Url { get => field ?? throw new InvalidOperationException("The server is not ready."); private set; }
@@ -37,24 +40,10 @@ internal sealed partial class ChildServer : IAsyncDisposable
         string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string> environment, string readyFile, CancellationToken cancellationToken)
     {
         File.Delete(readyFile);
-        var start = new ProcessStartInfo(program, [.. arguments, "--ready-file", readyFile])
-        {
-            UseShellExecute = false,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (var (name, value) in environment)
-        {
-            start.Environment[name] = value;
-        }
-
-        var server = new ChildServer(new Process { StartInfo = start });
+        var started = Stopwatch.GetTimestamp();
+        var server = Launch(program, [.. arguments, "--ready-file", readyFile], environment);
         try
         {
-            var started = Stopwatch.GetTimestamp();
-            server._process.Start();
-            server._process.BeginOutputReadLine();
-            server._process.BeginErrorReadLine();
             await server.WaitAsync(readyFile, started, cancellationToken);
             return server;
         }
@@ -62,6 +51,38 @@ internal sealed partial class ChildServer : IAsyncDisposable
         {
             await server.DisposeAsync();
             throw;
+        }
+    }
+
+    /// <summary>Starts a program without waiting for it. <see cref="Url"/> stays unknown.</summary>
+    public static ChildServer Launch(string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string> environment)
+    {
+        var start = new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true };
+        foreach (var (name, value) in environment)
+        {
+            start.Environment[name] = value;
+        }
+
+        return new ChildServer(Process.Start(start)!);
+    }
+
+    /// <summary>Repeats an action that fails while the server is starting.</summary>
+    public async Task RetryAsync(Func<Task> action, CancellationToken cancellationToken)
+    {
+        for (var started = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay, cancellationToken))
+        {
+            try
+            {
+                await action();
+                return;
+            }
+            catch (Exception e) when (e is Load.LoadException or HttpRequestException or TaskCanceledException && !cancellationToken.IsCancellationRequested)
+            {
+                if (_process.HasExited || Stopwatch.GetElapsedTime(started) > ReadyTimeout)
+                {
+                    throw new Load.LoadException($"{_process.StartInfo.FileName} did not become ready: {e.Message}\n{Log()}");
+                }
+            }
         }
     }
 

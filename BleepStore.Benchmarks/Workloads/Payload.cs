@@ -27,9 +27,14 @@ internal sealed class Payload
     }
 
     public Payload(byte[] bytes)
+        : this(pieces: [new(bytes)])
     {
-        LengthBytes = bytes.Length;
-        Pieces = [new(bytes)];
+    }
+
+    private Payload(ArraySegment<byte>[] pieces)
+    {
+        LengthBytes = pieces.Sum(piece => (long)piece.Count);
+        Pieces = pieces;
         _sha256 = new(HashAll);
         _chunks = new(SplitIntoChunks);
     }
@@ -45,6 +50,9 @@ internal sealed class Payload
 
     /// <summary>The payload split into <c>aws-chunked</c> chunks, excluding the final empty chunk.</summary>
     public IReadOnlyList<PayloadChunk> Chunks => _chunks.Value;
+
+    /// <summary>Returns a payload that consists of the given buffers, without copying them.</summary>
+    public static Payload Of(IEnumerable<ArraySegment<byte>> pieces) => new(pieces.ToArray());
 
     /// <summary>Returns the Base64-encoded checksum. Not thread-safe.</summary>
     public string ChecksumOf(Crc crc)

@@ -59,6 +59,18 @@ public sealed class BenchmarkRunTests
         result.StandardOutput.ShouldMatch("Growth of the event backlog: .* target");
     }
 
+    [Fact]
+    public async Task The_peer_comparison_names_a_missing_program()
+    {
+        using var directory = new TemporaryDirectory();
+        var command = Command("peers", "single");
+        var environment = new Dictionary<string, string>(command.Environment, StringComparer.Ordinal) { ["PATH"] = directory.Path };
+        var result = await ToolProcess.RunAsync(command with { Environment = environment }, Token);
+
+        result.ExitCode.ShouldBe(1, result.Describe());
+        result.StandardError.ShouldContain("Failed to start minio");
+    }
+
     private static ToolCommand Command(params string[] arguments) => new(Program, arguments)
     {
         Environment = new Dictionary<string, string>

@@ -1,0 +1,77 @@
+using System.CommandLine;
+using BleepStore.Benchmarks.Load;
+using BleepStore.Benchmarks.Peers;
+using BleepStore.Benchmarks.Reports;
+using BleepStore.Benchmarks.Scale;
+
+namespace BleepStore.Benchmarks.CommandLine;
+
+/// <summary><c>peers</c>: compares throughput with MinIO and Garage.</summary>
+internal sealed class PeersCommand : Command
+{
+    private readonly Argument<string> _mode = new("mode") { Description = "One node or three nodes per store" };
+    private readonly Option<FileInfo> _server = new("--server") { HelpName = "FILE", Description = "Server executable (default: the one from this build)" };
+    private readonly Option<FileInfo> _minio = new("--minio") { HelpName = "FILE", Description = "MinIO executable (default: minio on PATH)" };
+    private readonly Option<FileInfo> _garage = new("--garage") { HelpName = "FILE", Description = "Garage executable (default: garage on PATH)" };
+    private readonly Option<string> _code = new("--code") { HelpName = "K+M", Description = "The storage.code of the BleepStore cluster. MinIO uses 2+1" };
+    private readonly Option<string[]> _only = new("--only")
+    {
+        HelpName = "NAMES",
+        Description = $"Comma-separated loads to run: {string.Join(", ", PeerRow.All.Select(row => row.Name))}",
+        CustomParser = result => result.Tokens.SelectMany(token => token.Value.Split(',')).ToArray(),
+    };
+
+    private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round. Rounds of 16 MiB and 64 MiB uploads take three times and twice as long", 3);
+    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Most seconds of load to send before a comparison while JIT compilation is still running", 120);
+    private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
+
+    public PeersCommand()
+        : base("peers", "Start BleepStore, MinIO and Garage with their data in TMPDIR, and compare their throughput. Exits 1 if a request fails.")
+    {
+        Arguments.Add(_mode.AcceptOnlyFromAmong("single", "cluster"));
+        foreach (var option in (Option[])[_server.AcceptExistingOnly(), _minio.AcceptExistingOnly(), _garage.AcceptExistingOnly(), _code, _only, _seconds, _jitSeconds, _rounds])
+        {
+            Options.Add(option);
+        }
+
+        SetAction(RunAsync);
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var only = parsed.GetValue(_only) ?? [];
+        if (only.Except(PeerRow.All.Select(row => row.Name), StringComparer.Ordinal).FirstOrDefault() is { } unknown)
+        {
+            throw new LoadException($"Unknown load '{unknown}'. See --help for the available loads.");
+        }
+
+        var (nodes, code) = (parsed.GetValue(_mode) == "single" ? 1 : 3, parsed.GetValue(_code));
+        if (nodes > 1)
+        {
+            if (!PrivateNetwork.IsInside)
+            {
+                return await PrivateNetwork.RestartInsideAsync();
+            }
+
+            await PrivateNetwork.ConfigureAsync(cancellationToken);
+        }
+        else if (code is not null)
+        {
+            throw new LoadException("--code applies only to a cluster.");
+        }
+
+        var output = parsed.InvocationConfiguration.Output;
+        await output.WriteLineAsync(Machine.Describe().ToString());
+        var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
+        await using var peers = new PeerDeployment(nodes);
+        await using var deployment = new Deployment(program);
+        var minio = await peers.StartMinioAsync(parsed.GetValue(_minio)?.FullName ?? "minio", cancellationToken);
+        var garage = await peers.StartGarageAsync(parsed.GetValue(_garage)?.FullName ?? "garage", cancellationToken);
+        var own = new ComparedStore(
+            "BleepStore",
+            (await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Split(' ')[^1] + (code is null ? "" : $" ({code})"),
+            nodes == 1 ? [await deployment.StartSingleAsync(cancellationToken)] : await deployment.StartClusterAsync(nodes, cancellationToken, code));
+        var comparison = new PeerComparison([own, minio, garage], TimeSpan.FromSeconds(parsed.GetValue(_seconds)), TimeSpan.FromSeconds(parsed.GetValue(_jitSeconds)), parsed.GetValue(_rounds), output);
+        return await comparison.RunAsync(PeerRow.All.Where(row => only.Length == 0 || only.Contains(row.Name, StringComparer.Ordinal)), cancellationToken) ? 0 : 1;
+    }
+}

@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Net;
+using System.Text.RegularExpressions;
+using BleepStore.Benchmarks.Load;
+using BleepStore.Benchmarks.Scale;
+using BleepStore.Benchmarks.Targets;
+using BleepStore.Benchmarks.Wire;
+
+namespace BleepStore.Benchmarks.Peers;
+
+/// <summary>A running object store in the comparison.</summary>
+internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<ScaleServer> Nodes);
+
+/// <summary>Starts MinIO and Garage so that both sync every write before they acknowledge it. Disposal ends them and deletes their data.</summary>
+/// <param name="nodes">The number of nodes per store.</param>
+internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
+{
+    // Garage requires these formats.
+    private const string AccessKey = "GK000000000000000000000000";
+    private const string SecretKey = "1111111111111111111111111111111111111111111111111111111111111111";
+    private const string Region = "us-east-1";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-peers-").FullName;
+    private readonly List<ChildServer> _processes = [];
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(2) };
+
+    /// <summary>Starts MinIO with one drive per node. Three nodes use 2+1 erasure coding, and must run in a <see cref="PrivateNetwork"/>.</summary>
+    public async Task<ComparedStore> StartMinioAsync(string program, CancellationToken cancellationToken)
+    {
+        var version = MinioVersion().Match(await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Value;
+        var ports = Enumerable.Range(FreePorts.Find(nodes), nodes).ToArray();
+        var host = nodes == 1 ? "127.0.0.1" : PrivateNetwork.Address;
+        var drives = ports.Select(port => Text($"{(nodes == 1 ? "" : Text($"http://{host}:{port}"))}{_directory}/minio{port}")).ToArray();
+        var variables = new Dictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["MINIO_ROOT_USER"] = AccessKey,
+            ["MINIO_ROOT_PASSWORD"] = SecretKey,
+            ["MINIO_UPDATE"] = "off",
+            ["MINIO_BROWSER"] = "off",
+
+            // Allows drives on the root file system.
+            ["MINIO_CI_CD"] = "on",
+            ["HOME"] = _directory,
+        };
+        var servers = ports.Select(port => Launch(program, ["server", "--quiet", "--address", Text($"{host}:{port}"), .. drives], variables, host, port)).ToArray();
+        await WaitAsync(servers, "/minio/health/cluster", cancellationToken);
+        return await CreateBucketAsync(new ComparedStore("MinIO", version, servers), cancellationToken);
+    }
+
+    /// <summary>Starts Garage with one replica per node and without compression.</summary>
+    public async Task<ComparedStore> StartGarageAsync(string program, CancellationToken cancellationToken)
+    {
+        var version = GarageVersion().Match(await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Value;
+        var first = FreePorts.Find(2 * nodes);
+        var variables = new Dictionary<string, string>(StringComparer.Ordinal) { ["RUST_LOG"] = "error" };
+        var servers = new ScaleServer[nodes];
+        for (var node = 0; node < nodes; node++)
+        {
+            await File.WriteAllTextAsync(FileOf(node), GarageConfiguration(Text($"{_directory}/garage{node}"), first + node, first + nodes + node), cancellationToken);
+            servers[node] = Launch(program, ["-c", FileOf(node), "server"], variables, "127.0.0.1", first + node);
+        }
+
+        await WaitAsync(servers, "/", cancellationToken);
+        for (var node = 0; node < nodes; node++)
+        {
+            var id = await RunAsync(node, "node", "id", "-q");
+            if (node > 0)
+            {
+                await RunAsync(0, "node", "connect", id);
+            }
+
+            await RetryAsync("layout", "assign", "-z", Text($"zone{node}"), "-c", "100G", id[..16]);
+        }
+
+        await RunAsync(0, "layout", "apply", "--version", "1");
+        await RetryAsync("key", "import", "--yes", AccessKey, SecretKey);
+        await RetryAsync("key", "allow", "--create-bucket", AccessKey);
+        return await CreateBucketAsync(new ComparedStore("Garage", version, servers), cancellationToken);
+
+        string FileOf(int node) => Text($"{_directory}/garage{node}.toml");
+
+        Task<string> RunAsync(int node, params string[] words) => ExternalCommand.RunAsync(program, ["-c", FileOf(node), .. words], cancellationToken);
+
+        // Membership and layout changes reach the other nodes asynchronously.
+        Task RetryAsync(params string[] words) => servers[0].Process.RetryAsync(() => RunAsync(0, words), cancellationToken);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var process in _processes)
+        {
+            await process.DisposeAsync();
+        }
+
+        _http.Dispose();
+        Directory.Delete(_directory, recursive: true);
+    }
+
+    private static async Task<ComparedStore> CreateBucketAsync(ComparedStore store, CancellationToken cancellationToken)
+    {
+        foreach (var node in store.Nodes)
+        {
+            await node.Process.RetryAsync(() => Task.Run(node.CreateBucket, cancellationToken), cancellationToken);
+        }
+
+        return store;
+    }
+
+    private static string Text(FormattableString text) => FormattableString.Invariant(text);
+
+    private string GarageConfiguration(string directory, int port, int rpcPort) => string.Create(CultureInfo.InvariantCulture, $"""
+        metadata_dir = '{directory}/meta'
+        data_dir = '{directory}/data'
+        metadata_fsync = true
+        data_fsync = true
+        compression_level = "none"
+        replication_factor = {nodes}
+        rpc_bind_addr = "127.0.0.1:{rpcPort}"
+        rpc_public_addr = "127.0.0.1:{rpcPort}"
+        rpc_secret = "{SecretKey}"
+        [s3_api]
+        s3_region = "{Region}"
+        api_bind_addr = "127.0.0.1:{port}"
+        """);
+
+    private ScaleServer Launch(string program, string[] arguments, Dictionary<string, string> variables, string host, int port)
+    {
+        _processes.Add(ChildServer.Launch(program, arguments, variables));
+        return new ScaleServer(_processes[^1], new S3Endpoint(new Uri(Text($"http://{host}:{port}")), AccessKey, SecretKey, Region, "benchmark"));
+    }
+
+    private async Task WaitAsync(ScaleServer[] servers, string path, CancellationToken cancellationToken)
+    {
+        foreach (var server in servers)
+        {
+            await server.Process.RetryAsync(() => ProbeAsync(new Uri(server.Endpoint.Url, path), cancellationToken), cancellationToken);
+        }
+    }
+
+    private async Task ProbeAsync(Uri url, CancellationToken cancellationToken)
+    {
+        using var response = await _http.GetAsync(url, cancellationToken);
+        if (response.StatusCode >= HttpStatusCode.InternalServerError)
+        {
+            throw new LoadException($"{url} returned {response.StatusCode}.");
+        }
+    }
+
+    [GeneratedRegex(@"(?<=version )\S+", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    private static partial Regex MinioVersion();
+
+    [GeneratedRegex(@"(?<=garage )\S+", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    private static partial Regex GarageVersion();
+}
