@@ -18,6 +18,9 @@ internal sealed class BlobWriter : IDisposable
     // Starting writeback early overlaps disk I/O with hashing and shortens the final sync.
     private const long WritebackStride = 1024 * 1024;
 
+    // A large upload releases its cached pages as they reach the disk. It then reuses those pages instead of evicting other data.
+    private const long EvictionStride = 4 * WritebackStride;
+
     private readonly IStorageFile _file;
     private readonly BlobId _id;
     private readonly long? _declaredLength;
@@ -147,6 +150,11 @@ internal sealed class BlobWriter : IDisposable
         _filled = 0;
         if (_offset - _writebackStarted >= WritebackStride)
         {
+            if (_offset / EvictionStride > _writebackStarted / EvictionStride)
+            {
+                _file.Forget();
+            }
+
             _file.StartWriteback(_writebackStarted, _offset - _writebackStarted);
             _writebackStarted = _offset;
         }

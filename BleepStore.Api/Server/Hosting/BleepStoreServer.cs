@@ -73,6 +73,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         var listeners = new Listeners(options, certificates);
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(listeners.Configure);
         builder.Services.Configure<SocketTransportOptions>(listeners.Configure);
+        SocketBuffers.Register(builder.Services);
 
         var store = await StoreOpener.OpenAsync(options, environment, cancellationToken);
         WebApplication? application = null;

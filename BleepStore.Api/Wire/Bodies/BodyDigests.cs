@@ -15,7 +15,7 @@ internal sealed record BodyChecksum(ChecksumAlgorithm Algorithm, byte[] Value, b
 internal sealed class BodyDigests : IDisposable
 {
     private readonly ExpectedDigests _expected;
-    private readonly Md5Digest _md5 = new();
+    private readonly PipelinedMd5 _md5 = new(Md5Batcher.Shared);
     private readonly IncrementalHash? _sha256;
     private readonly RunningChecksum _checksum;
     private readonly bool _wantsCrc64Nvme;
@@ -49,9 +49,9 @@ internal sealed class BodyDigests : IDisposable
     /// <summary>Finalizes and verifies all digests. Call once.</summary>
     /// <param name="trailer">Returns a trailer's value, or null if it is missing.</param>
     /// <exception cref="S3Exception">A digest does not match. As in S3, the payload hash is checked first.</exception>
-    public (byte[] Md5, BodyChecksum Checksum) Verify(Func<string, string?> trailer)
+    public async ValueTask<(byte[] Md5, BodyChecksum Checksum)> VerifyAsync(Func<string, string?> trailer)
     {
-        var md5 = _md5.Finish();
+        var md5 = await _md5.FinishAsync();
         var value = _checksum.Finish();
         if (_expected.PayloadSha256 is { } expectedSha256)
         {

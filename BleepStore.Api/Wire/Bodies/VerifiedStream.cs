@@ -57,7 +57,7 @@ internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, l
                     .With("MinSizeAllowed", requirements.MinLengthBytes.ToString(CultureInfo.InvariantCulture)));
             }
 
-            Result = digests.Verify(framing.Trailer);
+            Result = await digests.VerifyAsync(framing.Trailer);
         }
 
         _failed = false;

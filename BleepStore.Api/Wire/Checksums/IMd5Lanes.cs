@@ -27,6 +27,9 @@ internal interface IMd5Lanes<TSelf>
     /// <summary>Computes <c>(b AND c) OR (NOT b AND d)</c>.</summary>
     static abstract TSelf F(TSelf b, TSelf c, TSelf d);
 
+    /// <summary>Computes <c>sum + ((b AND d) OR (c AND NOT d))</c>.</summary>
+    static abstract TSelf AddG(TSelf sum, TSelf b, TSelf c, TSelf d);
+
     /// <summary>Computes <c>b XOR c XOR d</c>.</summary>
     static abstract TSelf H(TSelf b, TSelf c, TSelf d);
 

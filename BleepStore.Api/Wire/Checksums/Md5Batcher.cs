@@ -16,6 +16,9 @@ internal sealed class Md5Batcher
     /// <summary>The number of buffers that skip batching after a nearly empty batch times out. Such a timeout means that uploads are too slow to fill batches.</summary>
     public const int BypassCountAfterTimeout = 64;
 
+    // Limits the memory of pipelined bodies, which is about 1 MiB each.
+    private const int MaxPipelinedBodies = 8;
+
     private readonly Lock _lock = new();
     private readonly Queue<Md5Digest> _waiting = new();
     private readonly ITimer _deadline;
@@ -44,6 +47,9 @@ internal sealed class Md5Batcher
         Vector512.IsHardwareAccelerated ? Create<SixteenLanes>(TimeProvider.System, Environment.ProcessorCount)
         : Avx2.IsSupported ? Create<EightLanes>(TimeProvider.System, Environment.ProcessorCount)
         : Create<OneLane>(TimeProvider.System, Environment.ProcessorCount);
+
+    /// <summary>True if every active body can use two CPUs. See <see cref="PipelinedMd5"/>.</summary>
+    public bool HasSpareProcessor => Volatile.Read(ref _bodies) <= Math.Min(_processors / 2, MaxPipelinedBodies);
 
     /// <summary>Creates an instance with the given vector width.</summary>
     /// <param name="time">Provides the batch timer.</param>

@@ -36,6 +36,11 @@ internal readonly struct OneLane(uint value) : IMd5Lanes<OneLane>
     public static OneLane F(OneLane b, OneLane c, OneLane d) => new(d._value ^ (b._value & (c._value ^ d._value)));
 
     /// <inheritdoc/>
+    /// <remarks>The two terms share no bits, so they can be added separately. Only one of them waits for <paramref name="b"/>, the previous step's result.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static OneLane AddG(OneLane sum, OneLane b, OneLane c, OneLane d) => new(sum._value + (c._value & ~d._value) + (b._value & d._value));
+
+    /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static OneLane H(OneLane b, OneLane c, OneLane d) => new(b._value ^ (c._value ^ d._value));
 
@@ -86,6 +91,10 @@ internal readonly struct EightLanes(Vector256<uint> value) : IMd5Lanes<EightLane
     /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static EightLanes F(EightLanes b, EightLanes c, EightLanes d) => new(d._value ^ (b._value & (c._value ^ d._value)));
+
+    /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static EightLanes AddG(EightLanes sum, EightLanes b, EightLanes c, EightLanes d) => sum + F(d, b, c);
 
     /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -143,6 +152,10 @@ internal readonly struct SixteenLanes(Vector512<uint> value) : IMd5Lanes<Sixteen
     /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static SixteenLanes F(SixteenLanes b, SixteenLanes c, SixteenLanes d) => new(Vector512.ConditionalSelect(b._value, c._value, d._value));
+
+    /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static SixteenLanes AddG(SixteenLanes sum, SixteenLanes b, SixteenLanes c, SixteenLanes d) => sum + F(d, b, c);
 
     /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

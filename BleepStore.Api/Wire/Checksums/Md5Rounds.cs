@@ -50,13 +50,12 @@ internal static class Md5Rounds
                 b = Step(b, c, TLanes.F(c, d, a), ref first, i + 3, i + 3, 22);
             }
 
-            // The RFC's G is F with its arguments in another order.
             for (var i = 16; i < 32; i += 4)
             {
-                a = Step(a, b, TLanes.F(d, b, c), ref first, (5 * i) + 1, i, 5);
-                d = Step(d, a, TLanes.F(c, a, b), ref first, (5 * i) + 6, i + 1, 9);
-                c = Step(c, d, TLanes.F(b, d, a), ref first, (5 * i) + 11, i + 2, 14);
-                b = Step(b, c, TLanes.F(a, c, d), ref first, (5 * i) + 16, i + 3, 20);
+                a = StepG(a, b, c, d, ref first, (5 * i) + 1, i, 5);
+                d = StepG(d, a, b, c, ref first, (5 * i) + 6, i + 1, 9);
+                c = StepG(c, d, a, b, ref first, (5 * i) + 11, i + 2, 14);
+                b = StepG(b, c, d, a, ref first, (5 * i) + 16, i + 3, 20);
             }
 
             for (var i = 32; i < 48; i += 4)
@@ -88,11 +87,18 @@ internal static class Md5Rounds
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static TLanes Step<TLanes>(TLanes a, TLanes b, TLanes mixed, ref TLanes words, int word, int sine, [ConstantExpected] byte bits)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
-    {
-        // Add the independent terms first so that only one addition depends on the previous step.
-        var known = a + (Unsafe.Add(ref words, word & 15) + TLanes.Create(Unsafe.Add(ref MemoryMarshal.GetReference(Sines), sine)));
-        return b + TLanes.RotateLeft(known + mixed, bits);
-    }
+        => b + TLanes.RotateLeft(AddInputs(a, ref words, word, sine) + mixed, bits);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static TLanes StepG<TLanes>(TLanes a, TLanes b, TLanes c, TLanes d, ref TLanes words, int word, int sine, [ConstantExpected] byte bits)
+        where TLanes : unmanaged, IMd5Lanes<TLanes>
+        => b + TLanes.RotateLeft(TLanes.AddG(AddInputs(a, ref words, word, sine), b, c, d), bits);
+
+    // These terms are added first, because they do not depend on the previous step.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static TLanes AddInputs<TLanes>(TLanes a, ref TLanes words, int word, int sine)
+        where TLanes : unmanaged, IMd5Lanes<TLanes>
+        => a + (Unsafe.Add(ref words, word & 15) + TLanes.Create(Unsafe.Add(ref MemoryMarshal.GetReference(Sines), sine)));
 
     /// <summary>The words of a block.</summary>
     [InlineArray(16)]
