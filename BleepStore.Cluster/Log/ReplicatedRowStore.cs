@@ -29,6 +29,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     private readonly Lock _writing = new();
     private readonly RecordWriter _writer = new();
     private long _appended;
+    private volatile bool _hasActivePeers;
     private bool _isDisposed;
 
     private ReplicatedRowStore(ICommitLog log, IPeerReplicas peers, MetadataReplica replica, LogCompactor? compactor, ReplicaScrubber? scrubber)
@@ -48,6 +49,13 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     public bool HasLongLivedSnapshots => true;
+
+    /// <inheritdoc/>
+    /// <remarks>A read costs a round of Raft messages regardless of its size, so a second request would only halve the batches.</remarks>
+    public int ConcurrentReads => 1;
+
+    /// <inheritdoc/>
+    public bool PrefersFullBatches => _hasActivePeers;
 
     /// <inheritdoc/>
     public IRowReader LocalReplica => new LocalRows(this);
@@ -182,6 +190,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     {
         lock (_writing)
         {
+            _hasActivePeers = position > _appended + 1;
             Volatile.Write(ref _appended, Math.Max(_appended, position));
         }
     }

@@ -14,6 +14,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     private readonly LinkedList<PendingCommand> _small = new();
     private readonly LinkedList<PendingCommand> _large = new();
     private long _waitingBytes;
+    private (int Count, long Bytes)? _awaited;
     private bool _tookLarge;
     private Exception? _closed;
 
@@ -35,7 +36,10 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
 
             pending.Node = (pending.IsLarge ? _large : _small).AddLast(pending);
             _waitingBytes += pending.SizeBytes;
-            Monitor.Pulse(_gate);
+            if (_awaited is not { } awaited || IsFilled(awaited))
+            {
+                Monitor.Pulse(_gate);
+            }
         }
 
         if (cancellationToken.CanBeCanceled)
@@ -73,6 +77,22 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
         }
     }
 
+    /// <summary>Blocks until more commands have arrived, a batch is full, the queue is closed or the timeout has passed.</summary>
+    /// <param name="count">The number of commands to wait for, in addition to those that are already queued.</param>
+    public void WaitForMore(int count, int maxCount, long maxBytes, TimeSpan timeout)
+    {
+        lock (_gate)
+        {
+            var awaited = (Math.Min(Waiting + count, maxCount), maxBytes);
+            if (_closed is null && !IsFilled(awaited))
+            {
+                _awaited = awaited;
+                Monitor.Wait(_gate, timeout);
+                _awaited = null;
+            }
+        }
+    }
+
     /// <summary>Rejects new commands. Queued commands can still be taken.</summary>
     public void Close(Exception reason)
     {
@@ -99,6 +119,8 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     }
 
     private int Waiting => _small.Count + _large.Count;
+
+    private bool IsFilled((int Count, long Bytes) awaited) => Waiting >= awaited.Count || _waitingBytes >= awaited.Bytes;
 
     private void Remove(PendingCommand pending, LinkedListNode<PendingCommand> node)
     {

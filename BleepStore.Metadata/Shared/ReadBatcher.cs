@@ -8,15 +8,12 @@ namespace BleepStore.Metadata.Shared;
 /// </summary>
 /// <typeparam name="TKey">A row key or a range.</typeparam>
 /// <typeparam name="TResult">The result for one key.</typeparam>
-/// <param name="isLocal">True if reads need no network request, in which case they are not batched.</param>
+/// <param name="rows">The reader that receives the requests. Local reads are not batched.</param>
 /// <param name="send">Sends one request and returns the results in the same order as the keys.</param>
 internal sealed class ReadBatcher<TKey, TResult>(
-    bool isLocal, int keysPerRequest, Func<IReadOnlyList<TKey>, CancellationToken, ValueTask<IReadOnlyList<TResult>>> send, RowStoreRetryPolicy retries)
+    IRowReader rows, int keysPerRequest, Func<IReadOnlyList<TKey>, CancellationToken, ValueTask<IReadOnlyList<TResult>>> send, RowStoreRetryPolicy retries)
     where TKey : notnull
 {
-    // Two concurrent requests keep both the database and this server busy.
-    private const int MaxConcurrentRequests = 2;
-
     private readonly Lock _gate = new();
     private readonly Queue<PendingRead> _waiting = new();
     private int _running;
@@ -24,7 +21,7 @@ internal sealed class ReadBatcher<TKey, TResult>(
     /// <summary>Reads rows and returns them in the same order as the keys.</summary>
     public async ValueTask<IReadOnlyList<TResult>> ReadAsync(IReadOnlyList<TKey> keys, CancellationToken cancellationToken)
     {
-        if (isLocal)
+        if (rows.IsLocal)
         {
             return await retries.ReadAsync(token => send(keys, token), cancellationToken);
         }
@@ -33,7 +30,7 @@ internal sealed class ReadBatcher<TKey, TResult>(
         List<PendingRead>? firstBatch = null;
         lock (_gate)
         {
-            if (_running < MaxConcurrentRequests)
+            if (_running < rows.ConcurrentReads)
             {
                 _running++;
                 firstBatch = [read];

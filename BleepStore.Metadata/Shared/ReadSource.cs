@@ -14,11 +14,11 @@ internal sealed class ReadSource(IRowReader rows, RowCaches caches, RowStoreRetr
     public RowCaches Caches => caches;
 
     public ReadBatcher<RowKey, FoundRow> WithoutCompanions { get; }
-        = new(rows.IsLocal, RowsPerRequest, (keys, token) => rows.ReadAsync(keys, withCompanions: false, token), retries);
+        = new(rows, RowsPerRequest, (keys, token) => rows.ReadAsync(keys, withCompanions: false, token), retries);
 
     /// <summary>Also fetches each row's related row, such as the one that holds a small object's data.</summary>
     public ReadBatcher<RowKey, FoundRow> WithCompanions { get; }
-        = new(rows.IsLocal, BodiesPerRequest, (keys, token) => rows.ReadAsync(keys, withCompanions: true, token), retries);
+        = new(rows, BodiesPerRequest, (keys, token) => rows.ReadAsync(keys, withCompanions: true, token), retries);
 
-    public ReadBatcher<RowRange, RowPage> Scans { get; } = new(rows.IsLocal, ScansPerRequest, rows.ScanManyAsync, retries);
+    public ReadBatcher<RowRange, RowPage> Scans { get; } = new(rows, ScansPerRequest, rows.ScanManyAsync, retries);
 }

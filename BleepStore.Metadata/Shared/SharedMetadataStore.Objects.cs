@@ -97,7 +97,7 @@ internal sealed partial class SharedMetadataStore
     /// <inheritdoc/>
     public async ValueTask<ObjectPage> ListObjectsAsync(long bucketId, ListQuery query, CancellationToken cancellationToken)
         => await RunListingAsync(
-            Current.Rows,
+            await GetListingRowsAsync(cancellationToken),
             rows => PrefixListing.ListObjects(
                 new RowCursor<ObjectRecord>(rows, _retries, RowKind.Object, bucketId, Expected(query.Limit), static (value, key) => ObjectRecordEncoding.Decode(value.Span, key)), query),
             cancellationToken);
@@ -128,6 +128,20 @@ internal sealed partial class SharedMetadataStore
     }
 
     private static int Expected(int limit) => limit == int.MaxValue ? limit : limit + 1;
+
+    /// <summary>Prefers a local replica that has caught up, so that a listing needs only one batched request regardless of how often it seeks.</summary>
+    private async ValueTask<IRowReader> GetListingRowsAsync(CancellationToken cancellationToken)
+    {
+        var source = Current;
+        if (_replica is not { Rows.IsLocal: true } || source == _replica)
+        {
+            return source.Rows;
+        }
+
+        // The replica includes everything that this process has read from the store.
+        await source.WithoutCompanions.ReadAsync([Guards.Control], cancellationToken);
+        return _replica.Rows;
+    }
 
     /// <summary>Runs a blocking listing on a dedicated thread, subject to a concurrency limit.</summary>
     private async ValueTask<T> RunListingAsync<T>(IRowReader rows, Func<IRowReader, T> walk, CancellationToken cancellationToken)

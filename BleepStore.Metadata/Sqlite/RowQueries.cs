@@ -8,6 +8,8 @@ internal sealed class RowQueries(SqliteDatabase database) : ISqliteQueries
     /// <summary>The rows table. Values are stored in insertion order so that bulk writes touch few pages.</summary>
     public const string Schema = "CREATE TABLE rows (id INTEGER PRIMARY KEY, k BLOB NOT NULL UNIQUE, v BLOB NOT NULL);";
 
+    private readonly SqliteStatement _begin = database.Prepare("BEGIN");
+    private readonly SqliteStatement _commit = database.Prepare("COMMIT");
     private readonly SqliteStatement _put = database.Prepare("INSERT INTO rows (k, v) VALUES (?, ?) ON CONFLICT (k) DO UPDATE SET v = excluded.v");
     private readonly SqliteStatement _delete = database.Prepare("DELETE FROM rows WHERE k = ?");
     private readonly SqliteStatement _find = database.Prepare("SELECT v FROM rows WHERE k = ?");
@@ -22,10 +24,22 @@ internal sealed class RowQueries(SqliteDatabase database) : ISqliteQueries
 
     public IReadOnlyList<FoundRow> Find(IReadOnlyList<RowKey> keys)
     {
+        // Outside a transaction, every lookup locks and unlocks the WAL, which takes two system calls.
+        var isGrouped = keys.Count > 1 && !database.InTransaction;
+        if (isGrouped)
+        {
+            _begin.Run();
+        }
+
         var found = new FoundRow[keys.Count];
         for (var i = 0; i < found.Length; i++)
         {
             found[i] = _find.Bind(keys[i].Bytes).First(static row => new FoundRow(row.Bytes(0).ToArray()));
+        }
+
+        if (isGrouped)
+        {
+            _commit.Run();
         }
 
         return found;
