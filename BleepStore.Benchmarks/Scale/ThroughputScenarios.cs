@@ -7,7 +7,7 @@ internal static class ThroughputScenarios
 {
     public static async Task ServersAsync(ScaleRun run)
     {
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var results = await run.CompareAsync(
             ("1 server", await deployment.StartSharedAsync("one", 1, run.Cancellation)),
             ("3 servers", await deployment.StartSharedAsync("three", 3, run.Cancellation)));
@@ -17,7 +17,7 @@ internal static class ThroughputScenarios
 
     public static async Task QuotaAsync(ScaleRun run)
     {
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var limited = await deployment.StartSharedAsync("limited", 3, run.Cancellation);
         await Deployment.SetQuotaAsync(limited[0], run.Cancellation);
         var results = await run.CompareAsync(("no quota", await deployment.StartSharedAsync("unlimited", 3, run.Cancellation)), ("quota", limited));
@@ -32,19 +32,22 @@ internal static class ThroughputScenarios
             return;
         }
 
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var results = await run.CompareAsync(
             ("baseline", await deployment.StartSharedAsync("baseline", 1, run.Cancellation, isDelayed: false, run.Settings.Baseline)),
             ("this build", await deployment.StartSharedAsync("tested", 1, run.Cancellation, isDelayed: false)));
         run.CheckRate("Throughput of 1 server without delay", results[1], "baseline", results[0], atLeast: 0.9);
     }
 
-    /// <summary>Pauses each server in turn, because they differ: only the first server to start runs the background work. A long pause fences a server, so each turn uses a new store.</summary>
+    /// <summary>
+    /// Pauses each server in turn, because they differ: only the first server to start runs the background work. The other servers evict a
+    /// server that is paused for long, so each turn uses a new store.
+    /// </summary>
     public static async Task PauseAsync(ScaleRun run)
     {
         for (var number = 1; number <= 3; number++)
         {
-            await using var deployment = new Deployment(run.Settings);
+            await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
             var servers = await deployment.StartSharedAsync("paused", 3, run.Cancellation);
             var (before, during) = await MeasurePauseAsync(run, servers[number - 1], [.. servers.Where(server => server != servers[number - 1])]);
             run.CheckP99($"Latency of the other servers while server {number} is paused", run.Show("during the pause", during), "before", before, atMost: 2);
@@ -53,7 +56,7 @@ internal static class ThroughputScenarios
 
     public static async Task ClusterAsync(ScaleRun run)
     {
-        await using var deployment = new Deployment(run.Settings);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var nodes = await deployment.StartClusterAsync(3, run.Cancellation);
 
         // The etcd leader may be faster than the followers, so run the full load against one node at a time and use the median result.
@@ -63,7 +66,7 @@ internal static class ThroughputScenarios
 
     private static async Task<(LoadResult Before, LoadResult During)> MeasurePauseAsync(ScaleRun run, ScaleServer paused, ScaleServer[] others)
     {
-        // The server is paused in the middle of its own writes. Those requests are expected to fail.
+        // Keep writing to the server so that it is paused in the middle of its writes. These requests are expected to fail.
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
         Task background = run.PutAsync([paused], run.Settings.Load with { Duration = TimeSpan.FromDays(1) }, stop: stop.Token);
         try

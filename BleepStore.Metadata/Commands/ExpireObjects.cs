@@ -23,8 +23,9 @@ public enum ExpirationKind
 public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0)
 {
     /// <summary>
-    /// For a rule that deletes all versions of a key, the newest version, which matched the rule. The expiration is skipped if the trigger has since
-    /// been replaced or retagged. The trigger itself is removed with <see cref="ExpirationKind.Marker"/>, and only if no other version is left.
+    /// Set only for a rule that deletes all versions of a key. It is the newest version of that key, which matched the rule. The expiration
+    /// is skipped if that version has since been replaced or retagged. That version itself is removed last, with
+    /// <see cref="ExpirationKind.Marker"/>, and only if no other version is left.
     /// </summary>
     public ObjectRecord? Trigger { get; init; }
 }
@@ -124,8 +125,8 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 : new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // A delete marker expires only if it is the key's only version, as it was when the rules were evaluated. Any version written since would be
-        // newer, so it is enough to check that the delete marker is still the newest.
+        // A delete marker expires only if it is the key's only version. That was true when the rules were evaluated. Any version written
+        // since then would be newer than the marker, so it is enough to check that the marker is still the newest version.
         var version = transaction.FindVersion(BucketId, key, order);
         if (version is null || isNewest != (expiration.Kind == ExpirationKind.Marker) || !version.Tags.SequenceEqual(expiration.Version.Tags))
         {

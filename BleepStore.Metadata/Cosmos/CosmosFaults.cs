@@ -27,7 +27,9 @@ internal static class CosmosFaults
         _ => null,
     };
 
-    /// <summary>Returns whether the item does not exist. A 404 with a substatus concerns the container or a replica instead.</summary>
+    /// <summary>
+    /// Returns whether the item does not exist. A 404 with a substatus means that the container or a replica is the problem, not the item.
+    /// </summary>
     public static bool IsItemMissing(HttpStatusCode status, Headers headers) => status == HttpStatusCode.NotFound && NumberOf(headers, SubStatusHeader) == 0;
 
     /// <summary>Returns whether a write failed because its condition did not hold.</summary>
@@ -46,8 +48,8 @@ internal static class CosmosFaults
     /// <summary>Translates a failed transactional batch.</summary>
     public static RowStoreException Of(TransactionalBatchResponse response)
     {
-        // The SDK hides the substatus of a single operation. Authorization applies to the whole batch, so a 403 for one operation means
-        // that the storage quota is exceeded.
+        // The SDK hides the substatus of an individual operation in a batch. An authorization error would apply to the whole batch, so a
+        // 403 for only one operation must mean that the storage quota is exceeded.
         var isFull = response.StatusCode == HttpStatusCode.Forbidden && response.Any(result => result.StatusCode == HttpStatusCode.FailedDependency);
         var retryAfter = response.Select(result => result.RetryAfter).Append(response.RetryAfter ?? TimeSpan.Zero).Max();
         return Of(response.StatusCode, isFull ? PartitionIsFull : NumberOf(response.Headers, SubStatusHeader), response.ErrorMessage ?? "The batch failed", retryAfter, isCommit: true);

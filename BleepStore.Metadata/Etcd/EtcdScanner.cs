@@ -51,13 +51,13 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
             (start, revision) = (end, revision == 0 ? page.Header.Revision : revision);
         }
 
-        // Drop the hint at the end of the range, so that polling an empty queue takes only one request.
+        // The scan has reached the end of the range, so drop the hint. Without a hint, polling an empty queue takes only one request.
         _hints.TryRemove(to, out _);
         return new RowPage(rows, HasMore: false);
     }
 
-    // Returns how many bytes to remove from the prefix. Steps are small near both ends of the key, where each byte tends to multiply the
-    // range. Larger steps in between bound the requests for a long key.
+    // Returns how many bytes to remove from the prefix to widen the next request. Steps are small near the start and end of the key, where
+    // each byte tends to multiply the size of the range. Larger steps in between limit the number of requests for a long key.
     private static int Step(int requests, int remainingBytes) => Math.Max(1, Math.Min(requests - 3, remainingBytes / 5));
 
     /// <summary>Returns the first key after all keys that start with the first <paramref name="length"/> bytes of the key, but at most <paramref name="bound"/>.</summary>

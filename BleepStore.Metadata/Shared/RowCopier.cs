@@ -3,9 +3,9 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the control row, and
-/// from then on every commit adds the keys of its changed rows to a change log. After copying all rows, the copier rereads the changed rows in rounds
-/// until few changes remain. It then briefly pauses writers while it copies the last changes.
+/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the <see cref="ControlRow"/>, which
+/// every writer reads. From then on, every commit adds the keys of its changed rows to a change log. After copying all rows, the copier
+/// rereads the changed rows in rounds until few changes remain. It then briefly pauses writers while it copies the last changes.
 /// </summary>
 #pragma warning disable CA1001 // The caller owns and disposes the copy.
 internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStoreRetryPolicy retries, TimeProvider time, long id)
@@ -87,8 +87,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     }
 
     /// <summary>
-    /// Copies a format 1 store without writing to it. A control row would record the head's current totals, and the later migration would continue
-    /// from those outdated values. Every format 1 commit changes the head, so the copy is consistent if the head stayed the same.
+    /// Copies a format 1 store without writing to it. In that format, every commit updates the store-wide totals in the head row, so the
+    /// copy is consistent if that row stayed the same. The copier must not register: that would create the control row from the current
+    /// totals, and the later migration would continue from those outdated values.
     /// </summary>
     private async ValueTask CopyUnmigratedAsync(CancellationToken cancellationToken)
     {
@@ -99,7 +100,7 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         }
     }
 
-    /// <summary>Closes the store and copies the last changes. Returns false if a writer reopened the store because that took too long.</summary>
+    /// <summary>Pauses all writers and copies the last changes. Returns false if this took so long that a writer ended the pause.</summary>
     private async ValueTask<bool> TryFinishAsync(CancellationToken cancellationToken)
     {
         var closed = await ChangeControlAsync(
@@ -111,7 +112,7 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
             return false;
         }
 
-        // Without members, the copy's watermark is its latest sequence number.
+        // The copy has no writers. Clearing the member list makes it treat every sequence number up to the latest as committed.
         var control = state.Control.Value with { Members = [], Closures = [], Copier = null };
         _copy.Put([new StoredRow(RowKeys.Control(), control.Encode(_writer)), .. state.Lanes.Select((lane, number) => new StoredRow(RowKeys.Lane(number), lane.Value.Encode(_writer)))]);
         _next = state.LatestSequence + 1;
@@ -157,7 +158,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
 
     /// <summary>Rereads the rows that have changed since the last call, according to the change log. Returns the number of changed rows.</summary>
     /// <param name="upTo">The last sequence number to process.</param>
-    /// <param name="isFinal">True if <paramref name="upTo"/> may be above the watermark, so that the position in the log must not advance.</param>
+    /// <param name="isFinal">
+    /// True to leave the position in the log unchanged, because commits with numbers below <paramref name="upTo"/> may still arrive.
+    /// </param>
     private async ValueTask<int> CatchUpAsync(long upTo, CancellationToken cancellationToken, bool isFinal = false)
     {
         var changed = new HashSet<RowKey>();
@@ -222,7 +225,7 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         }
         catch (IOException)
         {
-            // The registration expires if it is not renewed.
+            // The copier could not unregister. That is harmless, because the registration expires when it is no longer renewed.
         }
     }
 

@@ -89,14 +89,15 @@ internal sealed partial class SharedMetadataStore
                 return newest.FirstOrDefault();
             }
 
-            // Without a current object, the newest version must be a delete marker. The key changed between the two reads, so retry.
+            // The first read found no current object, so the newest version should be a delete marker. The second read found a regular
+            // version instead, which means that the key changed between the two reads. Retry.
         }
     }
 
     /// <inheritdoc/>
     public async ValueTask<ObjectPage> ListObjectsAsync(long bucketId, ListQuery query, CancellationToken cancellationToken)
         => await RunListingAsync(
-            Current.Rows,
+            await GetListingRowsAsync(cancellationToken),
             rows => PrefixListing.ListObjects(
                 new RowCursor<ObjectRecord>(rows, _retries, RowKind.Object, bucketId, Expected(query.Limit), static (value, key) => ObjectRecordEncoding.Decode(value.Span, key)), query),
             cancellationToken);
@@ -128,6 +129,20 @@ internal sealed partial class SharedMetadataStore
 
     private static int Expected(int limit) => limit == int.MaxValue ? limit : limit + 1;
 
+    /// <summary>Prefers a local replica that has caught up, so that a listing needs only one batched request regardless of how often it seeks.</summary>
+    private async ValueTask<IRowReader> GetListingRowsAsync(CancellationToken cancellationToken)
+    {
+        var source = Current;
+        if (_replica is not { Rows.IsLocal: true } || source == _replica)
+        {
+            return source.Rows;
+        }
+
+        // The replica includes everything that this process has read from the store.
+        await source.WithoutCompanions.ReadAsync([Guards.Control], cancellationToken);
+        return _replica.Rows;
+    }
+
     /// <summary>Runs a blocking listing on a dedicated thread, subject to a concurrency limit.</summary>
     private async ValueTask<T> RunListingAsync<T>(IRowReader rows, Func<IRowReader, T> walk, CancellationToken cancellationToken)
     {
@@ -147,7 +162,8 @@ internal sealed partial class SharedMetadataStore
     private async ValueTask<(ObjectRecord? Version, ReadOnlyMemory<byte>? Companion)> FindVersionRowAsync(
         long bucketId, string key, string versionId, CancellationToken cancellationToken)
     {
-        // An imported ID can look like a local ID but not encode the version's order. If the lookup by order finds nothing, use the index.
+        // A version ID that this store generated encodes the version's order (its sort number), so try a lookup by order first. An imported
+        // ID can have the same form but encode no valid order. If the lookup finds nothing, use the version ID index.
         if (VersionIds.FindOrder(versionId) is { } order
             && await FindVersionRowAsync(bucketId, key, order, cancellationToken) is var direct && direct.Version?.VersionId == versionId)
         {

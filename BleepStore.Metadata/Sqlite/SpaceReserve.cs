@@ -16,7 +16,9 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     private SpaceFiller? _filler;
     private volatile bool _isMissing;
 
-    /// <summary>Whether the reserve is released for lack of space. In this state, only commands that free space may run.</summary>
+    /// <summary>
+    /// Whether the reserve file is absent because the disk is full. In this state, only commands that free space may run.
+    /// </summary>
     public bool IsMissing => _isMissing;
 
     /// <summary>The space needed to restore the reserve, or 0 if it exists.</summary>
@@ -33,7 +35,8 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
             var (_, allocated) = FileCalls.Measure(_path) ?? (0, sizeBytes);
             if (allocated >= sizeBytes)
             {
-                // Allocated but not yet filled. Fill it in place, since another process could take the space if the file were deleted.
+                // The reserve file has its disk space but has not been filled yet. Fill the existing file. If the file were deleted and
+                // created again, another process could take the space.
                 _filler = SpaceFiller.Start(_path, sizeBytes);
                 return;
             }

@@ -49,8 +49,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
     public string? StoreId => _identity?.StoreId;
 
     /// <summary>
-    /// The highest boot number that may have been used to write here, or 0 if the location is unclaimed. The boot number increases with
-    /// each server start.
+    /// The highest boot number recorded in <c>store.json</c>, or 0 if the location is unclaimed. Each server start gets a higher boot
+    /// number. Before a server writes any blobs, it ensures that the recorded number is at least its own.
     /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
@@ -85,7 +85,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
         }
     }
 
-    /// <summary>Durably claims the location for this store and boot. Call this before writing blobs.</summary>
+    /// <summary>Durably claims the location for this store and boot (server run). Call this before writing blobs.</summary>
     /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
     /// <exception cref="ForeignStoreException">The location belongs to another store. Nothing was changed.</exception>
@@ -226,8 +226,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return;
         }
 
-        // If an upload's name is its S3 key, the name has no boot number to show which server run started it. Treat such an upload as abandoned once
-        // it is old enough.
+        // With "naming: key", an upload is named after its S3 key, so its name does not show which server run started it. Such an upload
+        // counts as abandoned once it is older than MaxUploadAge.
         var cutoff = _time.GetUtcNow() - MaxUploadAge;
         await _calls.WaitForInFlightRequestsAsync(cancellationToken);
         string? next = null;
@@ -275,7 +275,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoredBlob> CopyWholeAsync(StoredBlob source, BlobAddress address, CancellationToken cancellationToken)
     {
-        // Other programs cannot read data with embedded checksums, so a copy of such data always uses the blob id as its name, never the S3 key.
+        // Other programs cannot read data that has embedded checksums, so such a copy is named by its blob id. Only plain data is stored
+        // under its S3 key.
         var locator = ObjectLocator.Of(source);
         var target = locator.Format is PlainFormat ? TargetOf(address) : new NewObject(address.Id.ToString());
         try

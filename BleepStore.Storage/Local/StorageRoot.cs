@@ -41,7 +41,8 @@ public sealed class StorageRoot : IDisposable
     public string? StoreId => _identity?.StoreId;
 
     /// <summary>
-    /// The highest boot number that may have been used to write here; 0 for a new root. The boot number increases with each server start.
+    /// The highest boot number recorded in <c>store.json</c>, or 0 for a new root. Each server start gets a higher boot number, which
+    /// <see cref="Claim"/> records before the server writes any blobs.
     /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
@@ -112,7 +113,7 @@ public sealed class StorageRoot : IDisposable
         }
     }
 
-    /// <summary>Durably claims the root for this store and boot. Call this before writing blobs.</summary>
+    /// <summary>Durably claims the root for this store and boot (server run). Call this before writing blobs.</summary>
     /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
     /// <exception cref="ForeignStoreException">The root belongs to another store; nothing was changed.</exception>
@@ -241,7 +242,8 @@ public sealed class StorageRoot : IDisposable
         while (found);
     }
 
-    // Matches only names that BleepStore creates, because the root may already have had a .tmp folder with another program's files.
+    // The root may already have had a .tmp folder with another program's files. Match only the names that BleepStore creates, so that those
+    // files are left alone.
     private static bool IsTemporaryName(string name)
         => name == IOwnerFile.Name
             || BlobId.TryParse(name, out _)
@@ -263,7 +265,8 @@ public sealed class StorageRoot : IDisposable
         }
         catch (UnauthorizedAccessException)
         {
-            // BleepStore would not have created the root in a directory that it cannot read, so there is nothing to sync.
+            // This process cannot read the parent directory, so BleepStore did not create the root there. The parent therefore needs no
+            // sync.
         }
     }
 

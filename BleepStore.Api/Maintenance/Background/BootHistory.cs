@@ -21,13 +21,13 @@ internal sealed record UnsweptBoot(NodeBoot Boot, DateTimeOffset? QuarantinedAt)
     private static string PropertyOf(uint boot) => $"quarantine/{boot}";
 }
 
-/// <summary>A snapshot of which boots are running and which have ended without being swept.</summary>
+/// <summary>A snapshot of which boots are running, and which have ended but have not been cleaned of orphans (swept).</summary>
 internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictionary<uint, UnsweptBoot> Unswept)
 {
     public static async ValueTask<BootHistory> ReadAsync(IMetadataStore metadata, NodeBoot current, CancellationToken cancellationToken)
     {
-        // Read the boots before the server list, so that a server that starts between the two reads is not mistaken for one that has stopped.
-        // A server that was removed from the list can no longer commit, so its boot counts as ended.
+        // A boot counts as ended if its server is missing from the server list, because such a server can no longer commit. Read the boots
+        // first. In the opposite order, a server that started between the two reads would appear to have stopped.
         var boots = await metadata.ListBootsAsync(current.Node, cancellationToken);
         var (_, servers) = await metadata.ListServersAsync(cancellationToken);
         HashSet<uint> running = [current.Boot, .. servers.Select(server => server.Boot)];
@@ -40,6 +40,9 @@ internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictiona
         return new BootHistory(running, unswept);
     }
 
-    /// <summary>Returns the ended boot that wrote a blob. Null means that the blob may belong to another copy of the metadata.</summary>
+    /// <summary>
+    /// Returns the ended boot that wrote a blob. Returns null if there is none, which means that the blob may belong to another copy of the
+    /// metadata.
+    /// </summary>
     public UnsweptBoot? FindWriter(BlobId blob) => Unswept.GetValueOrDefault(blob.Boot) is { } writer && writer.Boot.Wrote(blob) ? writer : null;
 }

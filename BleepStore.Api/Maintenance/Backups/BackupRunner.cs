@@ -78,7 +78,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         var parent = new ParentSnapshot(catalog, previous);
         await parent.LoadAsync(cancellationToken);
 
-        // The new run's name must also sort after the names of interrupted runs. This run reuses their packs and must not overwrite them.
+        // Choose a run name that sorts after the latest snapshot and after every interrupted run. Pack file names contain the run name,
+        // so a repeated name would overwrite packs that this run reuses.
         var run = BackupLayout.NewRun(time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
         var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
         var (location, sequence) = (await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
@@ -159,7 +160,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         var writer = new SnapshotWriter(catalog, run, parent, rootKey);
         var manifest = await TakeAsync(writer, run, settings, progress, cancellationToken);
 
-        // From here on, garbage collection waits only for blobs that have not been copied yet.
+        // From here on, garbage collection must keep only the blobs that have not been copied to the backup yet.
         reader.KeepOnly(new HeldContent { Others = id => writer.Missing.Contains(new BlobId(id)) });
         progress.Begin("objects", writer.MissingBytes);
         using var copier = new BlobCopier(catalog, run, storage, writer, new Throttle(settings.BytesPerSecond, time));

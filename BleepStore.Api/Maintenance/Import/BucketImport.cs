@@ -36,8 +36,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         var import = new BucketImport(run, mapping, source, target, await ApplyAsync(settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal), checkpoint: null));
         await import.CopyAsync(cancellationToken);
 
-        // Save no checkpoint if some missing versions could not be confirmed as local deletions. A checkpoint would count them as imported,
-        // and later runs would report success without copying them.
+        // If a version is missing from the target, this run may be unable to tell whether it was deleted locally or never imported. Save no
+        // checkpoint in that case. A checkpoint would count the version as imported, and later runs would report success without copying
+        // it.
         await ApplyAsync([], import._hasUnconfirmedDeletions ? null : import._ledger.ToCheckpoint(scope));
         return async () =>
         {
@@ -106,8 +107,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             return;
         }
 
-        // The first pass skipped missing versions that may have been deleted locally. Only now, after all keys were seen, can the ledger confirm
-        // those deletions. The second pass copies or reports each skipped version.
+        // The first pass skipped versions that are missing from the target, because they may have been deleted locally. The ledger
+        // (ImportLedger) can confirm such deletions only after it has seen all keys. The second pass now copies or reports each skipped
+        // version.
         var (isConfirmed, recopies) = (_ledger.IsConfirmed, _ledger.HasLateVersions);
         await run.ForEachKeyAsync(PlanAsync(cancellationToken), async plan =>
         {
@@ -171,7 +173,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
                 return true;
             case VersionState.Occupied:
                 _isIncomplete = true;
-                _progress.NotCopied(Subject(version.Source), "The target has an object that this import did not write. Delete that object to import the source's.");
+                _progress.NotCopied(Subject(version.Source), "The target has an object that this import did not write. Delete that object to import the source's object.");
                 return false;
             default:
                 return await TryCopyAsync(version, cancellationToken);
@@ -206,7 +208,8 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
         catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
         {
-            // Mark the import as incomplete. The copy may lack a lock or a tag that protects it from a lifecycle rule.
+            // The update failed, so the imported version may lack a lock or tag that protects it from a lifecycle rule. Mark the import as
+            // incomplete.
             _isIncomplete = true;
             _progress.NotPreserved(Subject(version.Source), $"The copy could not be brought up to date. {ImportRetries.Describe(e)}");
         }

@@ -27,10 +27,10 @@ internal sealed class RemoteSettings(bool isMinioMode)
     /// <summary>The settings, or parts of settings, that cannot be preserved.</summary>
     public List<(string Title, string Reason)> Losses { get; } = [];
 
-    /// <summary>The changes of form that keep a setting's meaning.</summary>
+    /// <summary>Notes on the settings that were rewritten in an equivalent form.</summary>
     public List<(string Title, string Change)> Translations { get; } = [];
 
-    /// <summary>Whether the server supports quotas, but did not report the bucket's.</summary>
+    /// <summary>Whether the source server supports quotas, but this bucket's quota could not be read.</summary>
     public bool IsQuotaUnknown { get; private set; }
 
     /// <summary>Whether a setting that may restrict public access could not be read.</summary>
@@ -46,7 +46,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
     {
         var settings = new RemoteSettings(isMinioMode);
 
-        // The ACL is read first, because it identifies a MinIO server behind a proxy.
+        // A proxy can hide MinIO's Server header, but MinIO can also be recognized by the ACL that it returns. Read the ACL first, so that
+        // the server type is known for the other settings.
         foreach (var setting in ImportedSetting.All.Where(setting => setting.Name != ImportedSetting.Quota).OrderBy(setting => setting.Name != ImportedSetting.Acl))
         {
             await settings.TryAsync(setting.Title, async () => settings.Documents[setting.Name] = await settings.ReadAsync(bucket, setting, targetName, cancellationToken), cancellationToken);
@@ -72,7 +73,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
         return settings;
     }
 
-    // Only MinIO's admin API reports a quota. Credentials without access to it are normal for an import, so an error is only a note.
+    // Only MinIO's admin API reports a quota. Import credentials often lack access to that API, so an error does not fail the import.
+    // The quota is reported as "not checked" instead.
     private async Task ReadMinioQuotaAsync(RemoteBucket bucket, CancellationToken cancellationToken)
     {
         try

@@ -10,7 +10,7 @@ namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>Copies single versions from the source to the target, and brings existing copies up to date.</summary>
 /// <param name="origin">Identifies the source.</param>
-/// <param name="bucket">The target's response to the bucket's settings.</param>
+/// <param name="bucket">Information about the target bucket and its server, such as the available KMS keys.</param>
 internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, ImportRetries retries, ImportMark origin, SettingsResponse bucket)
 {
     private const int ParallelParts = 4;
@@ -42,8 +42,8 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
             return (ImportCount.Present, losses);
         }
 
-        // Copy the version again if its headers or encryption changed. Also recopy a null version that has no import mark: an earlier release
-        // copied it and dropped its headers and encryption.
+        // Copy the version again if its headers or encryption changed. Also recopy a null version that has no import mark (the record of
+        // what an import wrote). An earlier release copied such a version without its headers and encryption.
         if (stored is null ? plan.Source.VersionId == ObjectRecord.NullVersion : stored.Content != wanted.Content)
         {
             return (ImportCount.Copied, isDryRun ? losses : await CopyAsync(plan, cancellationToken));
@@ -162,12 +162,16 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         }
     }
 
-    /// <summary>Returns whether the source serves the object's parts under the numbers 1 to <paramref name="parts"/>, or null if it serves no parts.</summary>
+    /// <summary>
+    /// Returns whether the source's parts of the object are numbered 1 to <paramref name="parts"/>. Returns null if the source does not
+    /// serve individual parts.
+    /// </summary>
     private async Task<bool?> HasPartsAsync(RemoteVersion version, int parts, CancellationToken cancellationToken)
     {
         try
         {
-            // Part numbers can have gaps. If they do, the last number is either missing or not the end of the object.
+            // The source's part numbers can have gaps. To detect a gap in an object with N parts, request part N. If there is a gap, part N
+            // is either missing or not the last part of the object.
             var (response, headers) = await retries.RunAsync(() => source.OpenAsync(HttpMethod.Head, version, parts, cancellationToken), cancellationToken);
             response.Dispose();
             var end = string.Create(CultureInfo.InvariantCulture, $"-{version.Size - 1}/{version.Size}");

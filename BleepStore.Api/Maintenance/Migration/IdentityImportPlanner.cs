@@ -42,7 +42,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
         var wrapped = Rewrap(pair.Exported is null ? default : key.WrappedKey, stored, context);
         if (!stored.IsEmpty && !stored.Span.SequenceEqual(wrapped.Span))
         {
-            // The export and the database have different encryption keys under the same ID. Keeping either one would make the other's objects unreadable.
+            // The export and the database have different encryption keys under the same ID. Only one key can be kept, so the objects that
+            // use the other key would become unreadable.
             plan.Report.Add(ImportFinding.DifferentStoreKey, context);
         }
 
@@ -74,8 +75,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     {
         var name = $"{identity.AccountId}/{identity.Name}";
 
-        // A user lists only the access keys that exist after the import. An account root keeps its full list, which startup uses to find
-        // the root account.
+        // For a user, list only the access keys that exist after the import. For an account root, keep the full list, because startup uses
+        // it to find the root account.
         var keys = identity.AccessKeys.Union((pair.Stored?.Record as IdentityRecord)?.AccessKeys ?? [], StringComparer.Ordinal)
             .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key) || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key))).ToList();
         if (keys.Count == 0 && plan.WasDeletedAtSource(pair, "identities", identity.CreatedAt))

@@ -18,8 +18,8 @@ internal sealed class MetadataImport
     private const int RowsPerCommand = 500;
     private const int BytesPerCommand = 512 << 10;
 
-    // Parts are written before their object, so an imported version always has its parts. They are also removed before their object, so a
-    // repeated import can still find the remaining parts of a half-removed version.
+    // An import both writes and removes parts before their object. When writing, this order ensures that an imported version always has its
+    // parts. When removing, the object goes last, so an interrupted import can still use it to find the remaining parts.
     private static readonly SnapshotRowKind[] RemovalOrder =
     [
         SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
@@ -98,8 +98,8 @@ internal sealed class MetadataImport
             await _metadata.ExecuteAsync(new RemoveStaleRows { Time = now, Rows = batch }, cancellationToken);
         }
 
-        // Versions written later must sort after every imported one and after the baseline (see ImportState), even if this host's clock is
-        // behind.
+        // Versions written later must sort after every imported one and after the export's creation time (ImportState.Baseline), even if
+        // this host's clock is behind.
         var numbers = new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(Math.Max(_lastOrder, baseline?.UtcTicks ?? 0), LastBucketId: 0));
         foreach (var batch in Batch(WriteOrder.SelectMany(_plan.Workspace.ListWrites).Append((new ImportedRow("", numbers), 0))))
         {
@@ -139,7 +139,8 @@ internal sealed class MetadataImport
         }
     }
 
-    // An UnlistedParts entry of a completed upload need not be canceled, because it deletes only parts that the object does not use.
+    // Returns true if the garbage entry would delete data that the imported rows use. For a completed upload, an UnlistedParts entry is
+    // harmless, because it deletes only the parts that the object does not use.
     private bool IsInUse(GarbageEntry entry) => entry switch
     {
         { Segment: { } segment } => _plan.Workspace.Contains(ImportSet.UsedBlob, ImportWorkspace.NameOf(segment)),

@@ -143,7 +143,8 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
     {
         if (Workspace.List(SnapshotRowKind.ManifestChunk, upload.UploadId).Count > 0)
         {
-            // The upload is complete in either the export or the database. If it stayed open, an abort would delete the object's parts.
+            // Either the export or the database shows that this upload was completed. Do not keep it as an open upload, because aborting it
+            // later would delete the parts of the completed object.
             return;
         }
 

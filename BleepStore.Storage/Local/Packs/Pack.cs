@@ -159,7 +159,9 @@ internal sealed class Pack
         }
     }
 
-    /// <summary>Stops appends and writes the table file, which allows the pack to be closed. Deletes the pack if it has no live blobs.</summary>
+    /// <summary>
+    /// Stops appends and writes the table (index) file, which allows the pack to be closed. Deletes the pack if it has no live blobs.
+    /// </summary>
     public void Seal()
     {
         lock (ChangeLock)
@@ -220,8 +222,8 @@ internal sealed class Pack
 
     /// <summary>Deletes the pack if it has no live blobs.</summary>
     /// <remarks>
-    /// The directory is synced before the blobs are reported as gone. Deletion marks from an earlier process may exist only in the page cache, so a
-    /// power loss could otherwise resurrect the blobs.
+    /// An earlier process may have marked the blobs as deleted without syncing the marks, so a power loss could bring the blobs back. This
+    /// method therefore syncs the directory before it reports the blobs as deleted.
     /// </remarks>
     public void RemoveIfEmpty()
     {
