@@ -141,11 +141,12 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     }
 
     /// <summary>Durably records the disks and their directories, if they have changed.</summary>
-    public void Save()
+    /// <param name="added">A disk to record before it is opened, because it may receive shards at once. It replaces the disk at its path.</param>
+    public void Save(KnownDisk? added = null)
     {
         lock (_saveLock)
         {
-            ImmutableArray<KnownDisk> current = [.. Disks.Cast<LocalDisk>().Select(disk => disk.Known)];
+            ImmutableArray<KnownDisk> current = [.. Disks.Cast<LocalDisk>().Select(disk => disk.Known).Where(known => known.Path != added?.Path).Append(added).OfType<KnownDisk>()];
             if (settings is { Access: DiskAccess.Serve, ListPath: { } path } && !current.SequenceEqual(_saved))
             {
                 new KnownDisks(DiskFiles.Format, settings.StoreId, current).Write(settings.FileSystemOf(path), path);
@@ -179,7 +180,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         }
     }
 
-    private void TrySave()
+    /// <summary>Calls <see cref="Save"/>, ignoring errors.</summary>
+    public void TrySave()
     {
         try
         {
@@ -187,7 +189,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The disk is in a directory that the next start examines too, so that start records it.
+            // The next start examines the same directories, and records what it finds.
         }
     }
 

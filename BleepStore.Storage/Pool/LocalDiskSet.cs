@@ -202,9 +202,15 @@ internal sealed class LocalDiskSet : IDiskSet
         _ = directory.Session?.CloseAsync();
         (directory.Session, directory.Disk) = (null, null);
         DiskDiscovery.Initialize(directory, old?.Id ?? default);
+        if (directory.Content.Identity is { } identity)
+        {
+            _mounts.Save(new KnownDisk(identity.Id, directory.Path, identity.HasLegacyBlobs));
+        }
+
         _mounts.TryOpen(directory);
         if (directory.Session is null)
         {
+            _mounts.TrySave();
             throw Rejection(directory, directory.Problem);
         }
 
@@ -218,7 +224,7 @@ internal sealed class LocalDiskSet : IDiskSet
             _mounts.Remove(old);
         }
 
-        _mounts.Save();
+        _mounts.TrySave();
     }
 
     private async Task RepeatProbesAsync(CancellationToken cancellationToken)

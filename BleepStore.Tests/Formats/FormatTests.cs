@@ -35,6 +35,29 @@ public sealed class FormatTests
         await fixture.VerifyUpgradeAsync(fixture.GetSettings());
     }
 
+    [Theory]
+    [InlineData("1/killed")]
+    [InlineData("2/stopped")]
+    public async Task A_single_directory_store_that_gains_disks_stays_intact_and_converts(string name)
+    {
+        using var fixture = new FormatFixture(name);
+        var settings = new Dictionary<string, string?>(fixture.GetSettings())
+        {
+            ["BLEEPSTORE__STORAGE__DISKS"] = string.Join(',', fixture.Join("objects"), fixture.Join("d2"), fixture.Join("d3")),
+        };
+        await using (var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token))
+        {
+            // The server is healthy only after every blob has been converted.
+            await fixture.VerifyAsync(server);
+            (await server.StopAsync(Token)).ShouldBe(0);
+        }
+
+        // Offline commands find the disks without the setting.
+        await FormatFixture.RunAsync(fixture.GetSettings(), "scrub");
+        Directory.Delete(fixture.Join("objects"), recursive: true);
+        await FormatFixture.RunAsync(fixture.GetSettings(), "fsck", "--deep");
+    }
+
     [Fact]
     public async Task The_versions_and_open_uploads_of_an_earlier_release_are_counted()
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -28,6 +29,8 @@ public sealed class TestServerOptions
     public Action<IServiceCollection>? ConfigureServices { get; set; }
 
     internal ICrashPoints CrashPoints { get; set; } = NoCrashPoints.Instance;
+
+    internal Func<LocalDiskSettings, LocalDiskSettings> ConfigureDisks { get; set; } = static settings => settings;
 
     internal TestLog Log { get; } = new();
 
@@ -92,6 +95,7 @@ public sealed class TestServerOptions
         Variables = Variables,
         Time = Time,
         CrashPoints = CrashPoints,
+        ConfigureDisks = ConfigureDisks,
         MetadataReserveBytes = 64 << 10,
         ConfigureServices = ConfigureServices,
         ConfigureLogging = logging => logging.SetMinimumLevel(LogLevel.Debug).AddProvider(Log),

@@ -49,6 +49,12 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     /// <summary>Stretches of files that cannot be read, as on a disk with bad sectors.</summary>
     public List<(string Path, long Offset, long Length)> BadStretches { get; } = [];
 
+    /// <summary>Runs before every counted call. It may block, and returns the error that the call throws, if any.</summary>
+    public Func<FileOperation, Exception?>? Intercept { get; set; }
+
+    /// <summary>Replaces the measurement of free space.</summary>
+    public Func<long>? FreeSpace { get; set; }
+
     /// <summary>Sizes of the writes so far.</summary>
     public List<int> WriteSizes { get; } = [];
 
@@ -119,7 +125,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
     public IEnumerable<FileEntry> List(string directory) => inner.List(directory);
 
-    public long FreeBytes(string path) => inner.FreeBytes(path);
+    public long FreeBytes(string path) => FreeSpace?.Invoke() ?? inner.FreeBytes(path);
 
     public IDisposable Lock(string path) => inner.Lock(path);
 
@@ -133,6 +139,11 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
     private Exception? Next(FileOperation operation)
     {
+        if (Intercept?.Invoke(operation) is { } intercepted)
+        {
+            return intercepted;
+        }
+
         lock (_lock)
         {
             int number = _counts[operation] = _counts.GetValueOrDefault(operation) + 1;

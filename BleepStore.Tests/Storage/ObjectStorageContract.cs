@@ -248,7 +248,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_id_is_written_only_once()
+    public virtual async Task An_id_is_written_only_once()
     {
         var address = Address();
         var blob = await Storage.WriteAsync(address, new TestSource(100), 100, Token);
@@ -275,7 +275,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
             await Task.Yield();
             await ShouldReadAsync(blob, 0, blob.Length, 10_000);
         }));
-        (await ListAsync()).ShouldBe(blobs, ignoreOrder: true);
+        (await ListAsync()).Select(ToListed).ShouldBe(blobs.Select(ToListed), ignoreOrder: true);
     }
 
     [Theory]
@@ -315,7 +315,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
             written.Add(await Storage.WriteAsync(Address(), new TestSource(length), length, Token));
         }
 
-        (await ListAsync()).ShouldBe(written, ignoreOrder: true);
+        (await ListAsync()).Select(ToListed).ShouldBe(written.Select(ToListed), ignoreOrder: true);
     }
 
     [Fact]
@@ -328,6 +328,9 @@ public abstract class ObjectStorageContract : IAsyncLifetime
     }
 
     private protected abstract ValueTask<IObjectStorage> CreateAsync();
+
+    /// <summary>Removes the details that a listing cannot reproduce.</summary>
+    private protected virtual StoredBlob ToListed(StoredBlob blob) => blob;
 
     private protected BlobAddress Address(bool isPart = false) => new("bucket", "../key", _ids.Next(), isPart);
 

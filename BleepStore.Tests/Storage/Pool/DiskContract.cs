@@ -1,0 +1,197 @@
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Tests.Storage.Pool;
+
+/// <summary>What every <see cref="IDisk"/> promises. The disk under test is backed by the directory <c>d</c> of <see cref="Rig"/>.</summary>
+public abstract class DiskContract : IAsyncLifetime
+{
+    protected const int Frame = 64 * 1024;
+    protected const int Packed = 5_000;
+    protected const int Separate = (9 * Frame) + 77;
+
+    private readonly BlobIdSource _ids = new(node: 0, boot: 1);
+
+    private protected LocalDiskRig Rig { get; } = new();
+
+    private protected IDisk Disk { get; private set; } = null!;
+
+    private protected static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        await Rig.StartAsync("d");
+        Disk = await ConnectAsync();
+    }
+
+    public virtual async ValueTask DisposeAsync()
+    {
+        await Rig.DisposeAsync();
+        GC.SuppressFinalize(this);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(Packed)]
+    [InlineData(4 * Frame)]
+    [InlineData(Separate)]
+    public async Task A_shard_is_read_listed_and_deleted(int length)
+    {
+        foreach (var isKnown in new[] { true, false })
+        {
+            var id = NextId();
+            var shard = new Shard(id, await Disk.WriteAsync(id, new TestSource(length, pieceSize: 10_000), isKnown ? length : null, isRepair: false, Token), length);
+
+            (await ReadAsync(shard, 0, length)).ShouldBe(TestBytes.Make(length));
+            (await ReadAsync(shard, length / 3, length / 2)).ShouldBe(TestBytes.Make(length / 2, length / 3));
+            (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Intact);
+            (await Disk.ListAsync(Token).ToListAsync(Token)).ShouldBe([shard]);
+
+            await Disk.DeleteAsync(shard, Token);
+            await Disk.DeleteAsync(shard, Token);
+            (await Disk.OpenAsync(shard, 0, length, Token)).ShouldBeNull();
+            (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Missing);
+        }
+    }
+
+    [Theory]
+    [InlineData(Packed)]
+    [InlineData(Separate)]
+    public async Task A_source_that_fails_stores_nothing_and_leaves_the_disk_online(int length)
+    {
+        for (var attempt = 0; attempt < 4; attempt++)
+        {
+            var source = new TestSource(length) { AtEnd = new IOException("The client disconnected.") };
+            (await Should.ThrowAsync<IOException>(async () => await Disk.WriteAsync(NextId(), source, length, isRepair: false, Token))).ShouldBeSameAs(source.AtEnd);
+        }
+
+        (await Disk.ListAsync(Token).ToListAsync(Token)).ShouldBeEmpty();
+        Disk.Status.IsOnline.ShouldBeTrue();
+        await TestTimeout.UntilAsync(() => Directory.GetFiles(Rig.PathOf("d/.tmp")).Length == 0);
+    }
+
+    [Fact]
+    public async Task A_read_returns_the_frames_before_a_corrupt_one()
+    {
+        var shard = await WriteAsync(Separate);
+        using (var file = File.OpenHandle(FileOf(shard), FileMode.Open, FileAccess.Write))
+        {
+            await RandomAccess.WriteAsync(file, new byte[8], (6 * Frame) + 5, Token);
+        }
+
+        await using var received = new MemoryStream();
+        await using var content = (await Disk.OpenAsync(shard, 100, Separate - 100, Token)).ShouldNotBeNull();
+        await Should.ThrowAsync<BlobCorruptException>(() => content.CopyToAsync(received, Token));
+
+        received.ToArray().ShouldBe(TestBytes.Make((6 * Frame) - 100, 100));
+        (await ReadAsync(shard, 7 * Frame, Frame)).ShouldBe(TestBytes.Make(Frame, 7 * Frame));
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
+    }
+
+    [Fact]
+    public async Task An_unreadable_sector_is_corruption_of_one_shard()
+    {
+        var shard = await WriteAsync(Separate);
+        Rig.FilesOf("d").BadStretches.Add((FileOf(shard), 2 * Frame, 512));
+
+        for (var attempt = 0; attempt < 4; attempt++)
+        {
+            (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
+        }
+
+        (await ReadAsync(shard, 0, 2 * Frame)).ShouldBe(TestBytes.Make(2 * Frame));
+        Disk.Status.IsOnline.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_repair_replaces_a_truncated_file()
+    {
+        var shard = await WriteAsync(Separate);
+        await File.WriteAllBytesAsync(FileOf(shard), [1, 2, 3], Token);
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
+
+        (await Disk.WriteAsync(shard.Id, new TestSource(Separate), Separate, isRepair: true, Token)).ShouldBe(shard.Locator);
+
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Intact);
+    }
+
+    [Fact]
+    public async Task A_repaired_packed_shard_survives_the_deletion_of_its_old_entry()
+    {
+        var old = await WriteAsync(Packed);
+
+        var repaired = old with { Locator = await Disk.WriteAsync(old.Id, new TestSource(Packed), Packed, isRepair: true, Token) };
+        await Disk.DeleteAsync(old, Token);
+
+        (await Disk.ListAsync(Token).ToListAsync(Token)).ShouldBe([repaired]);
+        (await ReadAsync(repaired, 0, Packed)).ShouldBe(TestBytes.Make(Packed));
+    }
+
+    [Fact]
+    public async Task Verification_notices_that_an_open_pack_was_deleted()
+    {
+        var lost = await WriteAsync(Packed);
+        Array.ForEach(Directory.GetFiles(Rig.PathOf("d/packs")), File.Delete);
+
+        (await Disk.VerifyAsync(lost, Token)).ShouldBe(ShardState.Missing);
+        (await Disk.VerifyAsync(await WriteAsync(Packed), Token)).ShouldBe(ShardState.Intact);
+    }
+
+    [Theory]
+    [InlineData("open")]
+    [InlineData("verify")]
+    [InlineData("delete")]
+    [InlineData("list")]
+    [InlineData("write")]
+    public async Task An_unmounted_disk_is_unavailable_even_before_a_probe(string operation)
+    {
+        var shard = await WriteAsync(Separate);
+        Rig.Unmount("d");
+
+        await Should.ThrowAsync<StorageUnavailableException>(() => operation switch
+        {
+            "open" => ReadAsync(shard, 0, 1),
+            "verify" => Disk.VerifyAsync(shard, Token).AsTask(),
+            "delete" => Disk.DeleteAsync(shard, Token).AsTask(),
+            "list" => Disk.ListAsync(Token).ToListAsync(Token).AsTask(),
+            _ => (Task)WriteAsync(Separate),
+        });
+
+        Directory.GetFileSystemEntries(Rig.PathOf("d")).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_full_disk_rejects_writes_but_reads_and_deletes()
+    {
+        var shard = await WriteAsync(Separate);
+        Rig.FilesOf("d").FreeSpace = () => 0;
+        await Rig.Set.ProbeAsync();
+
+        await Should.ThrowAsync<StorageFullException>(() => WriteAsync(Packed));
+        await Should.ThrowAsync<StorageFullException>(() => WriteAsync(Separate));
+        (await ReadAsync(shard, 0, Separate)).ShouldBe(TestBytes.Make(Separate));
+        await Disk.DeleteAsync(shard, Token);
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Missing);
+    }
+
+    /// <summary>Returns the disk under test, which must store its shards on the disk of <see cref="Rig"/>.</summary>
+    private protected abstract ValueTask<IDisk> ConnectAsync();
+
+    private protected BlobId NextId() => Shard.IdOf(_ids.Next(), new ErasureCode(4, 2), 5);
+
+    private protected async Task<Shard> WriteAsync(int length)
+    {
+        var id = NextId();
+        return new Shard(id, await Disk.WriteAsync(id, new TestSource(length), length, isRepair: false, Token), length);
+    }
+
+    private protected async Task<byte[]> ReadAsync(Shard shard, long offset, long length)
+    {
+        await using var content = (await Disk.OpenAsync(shard, offset, length, Token)).ShouldNotBeNull();
+        await using var bytes = new MemoryStream();
+        await content.CopyToAsync(bytes, Token);
+        return bytes.ToArray();
+    }
+
+    private string FileOf(Shard shard) => Directory.GetFiles(Rig.PathOf("d"), shard.Id.ToString(), SearchOption.AllDirectories).Single();
+}

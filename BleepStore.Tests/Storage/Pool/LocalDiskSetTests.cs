@@ -1,0 +1,226 @@
+using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Tests.Storage.Pool;
+
+/// <summary>A node finds its disks by their IDs, and never turns a directory into a disk by accident.</summary>
+public sealed class LocalDiskSetTests : IAsyncDisposable
+{
+    private readonly LocalDiskRig _rig = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _rig.DisposeAsync();
+
+    [Theory]
+    [InlineData("a", "listed twice")]
+    [InlineData("a/inner", "is inside")]
+    [InlineData("link", "the same directory")]
+    [InlineData("used", "'notes.txt'")]
+    [InlineData("old", "is a data directory")]
+    [InlineData("typo/b", "does not exist")]
+    [InlineData("foreign", "another store")]
+    [InlineData("private", "no permission")]
+    public async Task A_wrong_directory_is_rejected_at_the_first_start_and_when_it_is_added(string name, string reason)
+    {
+        foreach (var directory in new[] { "a", "used", "old", "private" })
+        {
+            Directory.CreateDirectory(_rig.PathOf(directory));
+        }
+
+        Directory.CreateSymbolicLink(_rig.PathOf("link"), _rig.PathOf("a"));
+        await File.WriteAllTextAsync(_rig.PathOf("used/notes.txt"), "mine", Token);
+        await File.WriteAllTextAsync(_rig.PathOf("old/metadata.db"), "", Token);
+        _rig.FilesOf("private").Intercept = _ => new UnauthorizedAccessException("Permission denied");
+        CreateSingleDirectoryStore("foreign", new string('f', 32));
+        CreateSingleDirectoryStore("own", LocalDiskRig.StoreId);
+
+        (await Should.ThrowAsync<PoolChangeException>(() => _rig.StartAsync("own", "a", name))).Message.ShouldContain(reason);
+        Directory.GetFileSystemEntries(_rig.PathOf("a")).ShouldBeEmpty();
+
+        await _rig.StartAsync("a");
+        (await Should.ThrowAsync<PoolChangeException>(() => AddAsync(name))).Message.ShouldContain(name == "a" ? "is online" : reason);
+        _rig.Set.Disks.Length.ShouldBe(1);
+        _rig.Set.Unusable.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_new_directory_is_not_used_until_it_is_added()
+    {
+        await _rig.StartAsync("a");
+        Directory.CreateDirectory(_rig.PathOf("b/lost+found"));
+
+        await _rig.StartAsync("a", "b");
+        await _rig.Set.ProbeAsync();
+
+        _rig.Set.Unusable.ShouldHaveSingleItem().Problem.ShouldNotBeNull().ShouldContain("bleepstore disk add");
+        Directory.GetFileSystemEntries(_rig.PathOf("b")).Length.ShouldBe(1);
+        (await AddAsync("b")).Status.IsOnline.ShouldBeTrue();
+        _rig.Set.Unusable.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task An_added_disk_is_remembered_until_it_is_drained()
+    {
+        await _rig.StartAsync("a");
+        Directory.CreateDirectory(_rig.PathOf("b"));
+        var added = await AddAsync("b");
+
+        await _rig.StartAsync("a");
+        (_rig["b"].Id, _rig["b"].Status.IsOnline).ShouldBe((added.Id, true));
+        _rig.Set.Unconfigured.ShouldBe([_rig.PathOf("b")]);
+
+        _rig.Configure = settings => settings with { Drained = [added.Id] };
+        await _rig.StartAsync("a");
+        _rig.Configure = settings => settings;
+        await _rig.StartAsync("a");
+        _rig.Set.Disks.ShouldHaveSingleItem().Status.Path.ShouldBe(_rig.PathOf("a"));
+    }
+
+    [Fact]
+    public async Task Swapped_and_renamed_mount_points_keep_their_disks()
+    {
+        await _rig.StartAsync("a", "b");
+        var (first, second) = (_rig["a"].Id, _rig["b"].Id);
+        await _rig.StopAsync();
+        Directory.Move(_rig.PathOf("a"), _rig.PathOf("c"));
+        Directory.Move(_rig.PathOf("b"), _rig.PathOf("a"));
+
+        await _rig.StartAsync("a", "c");
+
+        (_rig["c"].Id, _rig["a"].Id).ShouldBe((first, second));
+        _rig.Set.Unusable.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_disk_that_is_missing_at_startup_is_known_and_records_the_start_when_it_returns()
+    {
+        await _rig.StartAsync("a", "b");
+        var id = _rig["b"].Id;
+        await _rig.StopAsync();
+        _rig.Unmount("b");
+
+        await _rig.StartAsync("a", "b");
+        (_rig["b"].Id, _rig["b"].Status.IsOnline).ShouldBe((id, false));
+        (await Should.ThrowAsync<PoolChangeException>(() => AddAsync("b"))).Message.ShouldContain("disk replace");
+
+        _rig.Mount("b");
+        await _rig.ProbeUntilAsync(() => _rig["b"].Status.IsOnline);
+        StorageRoot.ReadIdentity(new PhysicalFileSystem(), _rig.PathOf("b")).ShouldNotBeNull().HighestBoot.ShouldBe(2u);
+    }
+
+    [Fact]
+    public async Task A_returning_disk_that_is_newer_than_the_metadata_stays_offline()
+    {
+        await _rig.StartAsync("a", "b");
+        await _rig.StopAsync();
+        await File.WriteAllBytesAsync(_rig.PathOf("b/store.json"), new StoreIdentity(LocalDiskRig.StoreId, 7).ToBytes(), Token);
+        _rig.Unmount("b");
+        await _rig.StartAsync("a", "b");
+
+        _rig.Mount("b");
+        await _rig.Set.ProbeAsync();
+
+        _rig["b"].Status.Problem.ShouldNotBeNull().ShouldContain("Restart the server");
+    }
+
+    [Fact]
+    public async Task Only_an_offline_disk_is_replaced()
+    {
+        await _rig.StartAsync("a", "b");
+        var old = _rig["b"].Id;
+        await Should.ThrowAsync<PoolChangeException>(async () => await _rig.Set.ReplaceAsync(_rig.PathOf("b"), Token));
+        _rig.Unmount("b");
+
+        var replacement = await _rig.Set.ReplaceAsync(_rig.PathOf("b"), Token);
+        await replacement.WriteAsync(new BlobId(0, 1, 1), new TestSource(10), 10, isRepair: false, Token);
+
+        await _rig.StartAsync("a", "b");
+        (_rig["b"].Id, _rig["b"].Status.Replaces).ShouldBe((replacement.Id, old));
+        _rig.Set.Disks.Length.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_copy_of_a_disk_is_never_used()
+    {
+        await _rig.StartAsync("a", "b");
+        _rig.Copy("b", "copy");
+        (await Should.ThrowAsync<PoolChangeException>(() => AddAsync("copy"))).Message.ShouldContain("a copy of disk");
+
+        await _rig.StartAsync("copy", "a", "b");
+        _rig.Set.Unusable.ShouldHaveSingleItem().Path.ShouldBe(_rig.PathOf("copy"));
+
+        _rig.Unmount("b");
+        await _rig.ProbeUntilAsync(() => _rig["b"].Status.Problem?.Contains("disk replace", StringComparison.Ordinal) == true);
+        await _rig.Set.ProbeAsync();
+        _rig.Set.Unusable.Length.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_single_directory_store_becomes_a_disk_with_legacy_blobs()
+    {
+        await _rig.StartAsync("a");
+        CreateSingleDirectoryStore("objects", LocalDiskRig.StoreId);
+        await _rig.StartAsync("a");
+
+        (await AddAsync("objects")).Status.HasLegacyBlobs.ShouldBeTrue();
+        _rig["a"].Status.HasLegacyBlobs.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_cluster_node_replaces_its_only_disk_if_that_is_empty()
+    {
+        _rig.Configure = settings => settings with { Node = "n1", MayStartEmpty = true };
+        await _rig.StartAsync("a");
+        var old = _rig["a"].Id;
+        await _rig.StopAsync();
+        Directory.Delete(_rig.PathOf("a"), recursive: true);
+
+        await _rig.StartAsync("a");
+
+        (_rig["a"].Status.IsOnline, _rig["a"].Status.Replaces).ShouldBe((true, old));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("n1")]
+    public async Task A_node_whose_disks_are_all_unmounted_does_not_start(string node)
+    {
+        _rig.Configure = settings => settings with { Node = node, MayStartEmpty = node.Length > 0 };
+        await _rig.StartAsync("a", "b");
+        await _rig.StopAsync();
+        _rig.Unmount("a");
+        _rig.Unmount("b");
+
+        (await Should.ThrowAsync<PoolChangeException>(() => _rig.StartAsync("a", "b"))).Message.ShouldContain("None of the disks is usable");
+
+        _rig.Mount("a");
+        _rig.Mount("b");
+    }
+
+    [Fact]
+    public async Task A_second_process_cannot_open_the_disks()
+    {
+        await _rig.StartAsync("a", "b");
+        var settings = new LocalDiskSettings([_rig.PathOf("a"), _rig.PathOf("b")], LocalDiskRig.StoreId) { Access = DiskAccess.ReadOnly };
+
+        await Should.ThrowAsync<StoreLockedException>(async () => await LocalDiskSet.OpenAsync(settings, Token));
+    }
+
+    [Theory]
+    [InlineData("/mnt/d1/data", "8:17")]
+    [InlineData("/mnt/d10", "8:1")]
+    [InlineData("/mnt/my disk", "8:49")]
+    public void The_device_is_that_of_the_innermost_mount(string path, string device)
+        => DiskDevice.Find(["20 1 8:1 / / rw", "21 20 0:30 / /mnt/d1 rw", "22 21 8:17 / /mnt/d1 rw", @"23 20 8:49 / /mnt/my\040disk rw"], path).ShouldBe(device);
+
+    private Task<IDisk> AddAsync(string name) => _rig.Set.AddAsync(_rig.PathOf(name), Token).AsTask();
+
+    private void CreateSingleDirectoryStore(string name, string storeId)
+    {
+        using var root = StorageRoot.Open(new PhysicalFileSystem(), _rig.PathOf(name));
+        root.Claim(storeId, 1);
+    }
+}

@@ -1,0 +1,194 @@
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+
+namespace BleepStore.Tests.Storage.Pool;
+
+/// <summary>A local disk keeps the disk contract, and goes offline and returns as its drive does.</summary>
+public sealed class LocalDiskTests : DiskContract
+{
+    private const int StallProbes = 30;
+
+    [Fact]
+    public async Task A_disk_that_is_mounted_again_keeps_its_shards_and_reuses_no_pack_number()
+    {
+        var (kept, deleted) = (await WriteAsync(Separate), await WriteAsync(Packed));
+        await Disk.DeleteAsync(deleted, Token);
+        Rig.Unmount("d");
+        await Rig.ProbeUntilAsync(() => Disk.Status.Problem?.Contains("disk replace", StringComparison.Ordinal) == true);
+
+        Rig.Mount("d");
+        await Rig.ProbeUntilAsync(() => Disk.Status.IsOnline);
+
+        (await Disk.VerifyAsync(kept, Token)).ShouldBe(ShardState.Intact);
+        (await WriteAsync(Packed)).Locator.ShouldNotBe(deleted.Locator);
+        Rig.Set.Unusable.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(Packed, nameof(FileOperation.Sync))]
+    [InlineData(Separate, nameof(FileOperation.Sync))]
+    [InlineData(Separate, nameof(FileOperation.SyncDirectory))]
+    public async Task A_failed_sync_takes_the_disk_offline_until_it_is_reopened(int length, string operation)
+    {
+        var earlier = await WriteAsync(length);
+        Rig.FilesOf("d").Fail(Enum.Parse<FileOperation>(operation), 1, DiskErrors.Input);
+
+        await Should.ThrowAsync<StorageUnavailableException>(() => WriteAsync(length));
+
+        Disk.Status.Problem.ShouldNotBeNull().ShouldContain("durable");
+        await Should.ThrowAsync<StorageUnavailableException>(() => ReadAsync(earlier, 0, 1));
+        await Rig.ProbeUntilAsync(() => Disk.Status.IsOnline);
+        (await Disk.VerifyAsync(earlier, Token)).ShouldBe(ShardState.Intact);
+        (await Disk.VerifyAsync(await WriteAsync(length), Token)).ShouldBe(ShardState.Intact);
+    }
+
+    [Fact]
+    public async Task Only_repeated_write_errors_take_the_disk_offline()
+    {
+        for (var attempt = 0; attempt < 4; attempt++)
+        {
+            Rig.FilesOf("d").Fail(FileOperation.Write, 1, DiskErrors.Input);
+            await Should.ThrowAsync<StorageUnavailableException>(() => WriteAsync(Separate));
+            await WriteAsync(Separate);
+        }
+
+        Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Write ? DiskErrors.Input() : null;
+        for (var attempt = 0; attempt < 3; attempt++)
+        {
+            await Should.ThrowAsync<StorageUnavailableException>(() => WriteAsync(Separate));
+        }
+
+        Disk.Status.IsOnline.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_probe_notices_that_an_idle_disk_has_become_read_only()
+    {
+        Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Create ? new UnauthorizedAccessException("Read-only file system") : null;
+
+        await Rig.ProbeUntilAsync(() => Disk.Status.Problem?.Contains("may not write", StringComparison.Ordinal) == true);
+
+        Rig.FilesOf("d").Intercept = null;
+        await Rig.ProbeUntilAsync(() => Disk.Status.IsOnline);
+    }
+
+    [Fact]
+    public async Task A_hung_disk_releases_its_callers_and_never_touches_their_buffers()
+    {
+        var shard = await WriteAsync(Separate);
+        await using var content = (await Disk.OpenAsync(shard, 0, Separate, Token)).ShouldNotBeNull();
+        await content.ReadExactlyAsync(new byte[DiskReadStream.BufferSize], Token);
+        using var resume = new ManualResetEventSlim();
+        var (blocked, onThreadPool) = (0, false);
+        Rig.FilesOf("d").Intercept = _ =>
+        {
+            onThreadPool |= Thread.CurrentThread.IsThreadPoolThread;
+            Interlocked.Increment(ref blocked);
+            resume.Wait(TestTimeout.Limit, CancellationToken.None);
+            return null;
+        };
+
+        var buffer = new byte[Frame];
+        Task[] operations = [content.ReadAsync(buffer, Token).AsTask(), WriteAsync(Packed), WriteAsync(Separate), Disk.DeleteAsync(shard, Token).AsTask()];
+        await TestTimeout.UntilAsync(() => Volatile.Read(ref blocked) == operations.Length);
+        for (var probe = 0; probe < StallProbes; probe++)
+        {
+            Disk.Status.IsOnline.ShouldBeTrue();
+            _ = Rig.Set.ProbeAsync();
+        }
+
+        foreach (var operation in operations)
+        {
+            (await Should.ThrowAsync<StorageUnavailableException>(() => operation)).Message.ShouldContain("has not responded");
+        }
+
+        Rig.FilesOf("d").Intercept = null;
+        resume.Set();
+        await Rig.ProbeUntilAsync(() => Disk.Status.IsOnline);
+        buffer.ShouldBe(new byte[Frame]);
+        onThreadPool.ShouldBeFalse();
+        (await Disk.ListAsync(Token).ToListAsync(Token)).ShouldBe([shard]);
+    }
+
+    [Fact]
+    public async Task A_slow_source_does_not_take_the_disk_offline()
+    {
+        var source = new TestSource(Separate, pieceSize: Separate / 2)
+        {
+            BeforeRead = async (position, _) =>
+            {
+                for (var probe = 0; position == 0 && probe <= StallProbes; probe++)
+                {
+                    await Rig.Set.ProbeAsync();
+                }
+            },
+        };
+
+        await Disk.WriteAsync(NextId(), source, Separate, isRepair: false, Token);
+
+        Disk.Status.IsOnline.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(Packed, true)]
+    [InlineData(Separate, true)]
+    [InlineData(Separate, false)]
+    public async Task Concurrent_writes_do_not_use_the_reserve(int length, bool isKnown)
+    {
+        const long Reserve = 1 << 20;
+        Rig.Configure = settings => settings with { MinFree = Reserve };
+        await Rig.StartAsync("d");
+        var (disk, capacity, empty) = (Rig["d"], Reserve + (5L * length), UsedBytes());
+        Rig.FilesOf("d").FreeSpace = () => capacity - (UsedBytes() - empty);
+        await Rig.Set.ProbeAsync();
+
+        var stored = (await Task.WhenAll(Enumerable.Range(0, 24).Select(_ => TryWriteAsync()))).Count(isStored => isStored);
+        await TestTimeout.UntilAsync(() => Directory.GetFiles(Rig.PathOf("d/.tmp")).Length == 0);
+        while (await TryWriteAsync())
+        {
+            stored++;
+        }
+
+        stored.ShouldBeInRange(3, 4);
+        disk.Status.IsOnline.ShouldBeTrue();
+
+        // A file that is renamed between the two listings is counted twice, and never missed.
+        long UsedBytes() => Sum(Directory.GetFiles(Rig.PathOf("d/.tmp")))
+            + Sum(Directory.GetDirectories(Rig.PathOf("d")).Where(path => !path.EndsWith(".tmp", StringComparison.Ordinal)).SelectMany(Directory.GetFiles));
+
+        static long Sum(IEnumerable<string> paths) => paths.Select(path => new FileInfo(path)).Where(file => file.Exists).Sum(file => file.Length);
+
+        async Task<bool> TryWriteAsync()
+        {
+            try
+            {
+                await disk.WriteAsync(NextId(), new TestSource(length), isKnown ? length : null, isRepair: false, Token);
+                return true;
+            }
+            catch (StorageFullException)
+            {
+                return false;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_lock_delays_verification_and_repair_but_not_deletion()
+    {
+        var shard = await WriteAsync(Separate);
+        Task<ShardState> verification;
+        Task repair;
+        using (await Rig["d"].LockAsync(shard.Id, Token))
+        {
+            verification = Disk.VerifyAsync(shard, Token).AsTask();
+            repair = Disk.WriteAsync(shard.Id, new TestSource(Separate), Separate, isRepair: true, Token).AsTask();
+            await Disk.DeleteAsync(shard, Token);
+            (verification.IsCompleted || repair.IsCompleted).ShouldBeFalse();
+        }
+
+        await Task.WhenAll(verification, repair);
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Intact);
+    }
+
+    private protected override ValueTask<IDisk> ConnectAsync() => ValueTask.FromResult<IDisk>(Rig["d"]);
+}
