@@ -26,6 +26,11 @@ internal sealed class CrashDisk(string directory, History history, long moment)
     {
         var options = new TestServerOptions { DataDirectory = directory };
         options.Set("metadata.sqlite.path", MetadataPath(directory)).Set("encryption.root_key_file", RootKeyPath(directory));
+        if (history.HasPool)
+        {
+            options.Set("storage.disks", string.Join(',', PoolRecording.DisksOf(directory)));
+        }
+
         await using (var store = await StoreOpener.OpenAsync(options.Load(ownedDirectory: null), options.ToEnvironment(), cancellationToken))
         {
             await StoreAudit.CheckAsync(store, cancellationToken);
@@ -35,9 +40,17 @@ internal sealed class CrashDisk(string directory, History history, long moment)
             {
                 await CheckVersionsAsync(store, bucket, allowed, cancellationToken);
             }
+
+            if (history.HasPool)
+            {
+                await PoolRecording.CheckShardsAsync(store, cancellationToken);
+            }
         }
 
-        StoreAudit.NothingIsTemporary(StoragePath(directory));
+        foreach (var root in history.HasPool ? PoolRecording.DisksOf(directory) : [StoragePath(directory)])
+        {
+            StoreAudit.NothingIsTemporary(root);
+        }
     }
 
     /// <summary>What is wrapped by the root key opens, and after a start nothing needs a key before it.</summary>

@@ -57,6 +57,13 @@ internal sealed class CrashSimulator : IDisposable
         return new CrashSimulator(directory, await LostSyncRecording.MakeAsync(directory, pattern, isAtStop, cancellationToken), seed);
     }
 
+    /// <summary>Records a server with several disks: see <see cref="PoolRecording"/>.</summary>
+    public static async Task<CrashSimulator> RecordPoolAsync(int seed, CancellationToken cancellationToken)
+    {
+        var directory = Directory.CreateTempSubdirectory("bleepstore-crash-").FullName;
+        return new CrashSimulator(directory, await PoolRecording.MakeAsync(directory, seed, cancellationToken), seed);
+    }
+
     public string Describe()
     {
         var trace = Recording.Trace;

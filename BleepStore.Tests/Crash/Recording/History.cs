@@ -42,6 +42,9 @@ internal sealed record History(long BucketAnswered, List<KeyChange> Changes, Lis
     /// <summary>Length of the trace when something was told that needs a key of the store; null when nothing was.</summary>
     public long? StoreKeyAnswered { get; init; }
 
+    /// <summary>True if the server stored its blobs on the disks of <see cref="PoolRecording"/>.</summary>
+    public bool HasPool { get; init; }
+
     /// <summary>The text that stands for bytes.</summary>
     public static string ContentOf(ReadOnlySpan<byte> bytes) => ContentOf(bytes.Length, SHA256.HashData(bytes));
 

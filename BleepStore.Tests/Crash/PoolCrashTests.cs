@@ -1,0 +1,60 @@
+using System.Globalization;
+using BleepStore.Tests.Crash.Recording;
+
+namespace BleepStore.Tests.Crash;
+
+/// <summary>
+/// Power loss on a server with several disks, during writes, repair, a drain and a change of the code. <c>BLEEPSTORE_CRASH_DISKS</c> sets the number
+/// of simulated losses, and <c>BLEEPSTORE_SEED</c> the seed.
+/// </summary>
+public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutputHelper output) : IClassFixture<PoolCrashTests.Recorded>
+{
+    private const int LossesPerAttempt = 10;
+    private const int LossesPerMutant = 200;
+
+    private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261226", CultureInfo.InvariantCulture);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public void The_recorder_misses_no_change() => recorded.Bench.CheckEnd();
+
+    [Fact]
+    public async Task After_a_power_loss_every_acknowledged_object_and_every_recorded_shard_is_intact()
+    {
+        var losses = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_CRASH_DISKS") ?? "20", CultureInfo.InvariantCulture);
+        output.WriteLine($"seed {Seed}, {losses} losses; {recorded.Bench.Describe()}");
+        recorded.Bench.Recording.Trace.ShouldContain(record => record.Operation == TraceOperation.SyncFail);
+
+        var fault = await recorded.Bench.FindFaultAsync(recorded.Bench.Recording.Trace, from: 0, losses, Token);
+
+        (fault is null ? "" : recorded.Bench.Keep(fault)).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_server_that_does_not_sync_the_packs_of_one_disk_is_detected()
+    {
+        var trace = TraceMutants.WithoutSyncs(recorded.Bench.Recording.Trace, sync => !sync.IsDirectory && sync.Path.Contains("disk3/packs/", StringComparison.Ordinal));
+        CrashFault? fault = null;
+        for (var losses = 0; fault is null && losses < LossesPerMutant; losses += LossesPerAttempt)
+        {
+            fault = await recorded.Bench.FindFaultAsync(trace, losses, LossesPerAttempt, Token);
+        }
+
+        output.WriteLine(fault.ShouldNotBeNull().ToString());
+    }
+
+    /// <summary>The recording that these tests share.</summary>
+    public sealed class Recorded : IAsyncLifetime
+    {
+        internal CrashSimulator Bench { get; private set; } = null!;
+
+        public async ValueTask InitializeAsync() => Bench = await CrashSimulator.RecordPoolAsync(Seed, TestContext.Current.CancellationToken);
+
+        public ValueTask DisposeAsync()
+        {
+            Bench.Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}
