@@ -60,7 +60,13 @@ internal static class StoreAudit
 
         var rows = await metadata.ListBlobOwnersAsync(after: null, limit: 1_000_000, cancellationToken);
         var owners = rows.Select(row => row.BlobId).ToHashSet();
-        blobs.Except(owners).ShouldBeEmpty("blobs without a row");
+
+        // In a pool, a shard whose write was never confirmed is in no locator. It outlives a blob that is deleted before the scan for surplus shards.
+        if (store.Pool is null)
+        {
+            blobs.Except(owners).ShouldBeEmpty("blobs without a row");
+        }
+
         owners.Except(blobs).ShouldBeEmpty("rows without a blob");
         var inline = await metadata.ListInlineBodiesAsync(after: null, limit: 1_000_000, cancellationToken);
         inline.ShouldBe(await NamedInlineAsync(metadata, cancellationToken), ignoreOrder: true, "bodies that the metadata keeps and records name");

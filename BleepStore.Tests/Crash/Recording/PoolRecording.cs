@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Storage.Pool;
@@ -42,6 +43,7 @@ internal static class PoolRecording
         await Task.WhenAll(RunAsync(server, "disk", "drain", DiskOf(data, 1), "--wait"), WorkAsync());
         await server.StopAsync(cancellationToken);
         var history = new History(bucketAnswered, [.. workers.SelectMany(worker => worker.Changes)], [.. workers.SelectMany(worker => worker.Uploads)], []) { HasPool = true };
+        await File.WriteAllTextAsync(Path.Combine(directory, ServerRecording.HistoryFile), JsonSerializer.Serialize(history), cancellationToken);
         return new ServerRecording(Trace.Load(recorder.TracePath), history);
 
         Task WorkAsync()
