@@ -30,8 +30,10 @@ public sealed class PoolServerTests : IDisposable
     {
         await using var server = await StartAsync("1 2 3 4 5 6", options => options.Set("storage.code", "4+2"));
         await FillAsync(server);
-        var used = "123456".SelectMany(name => Directory.GetFiles(_directory.Join(name.ToString()), "*", SearchOption.AllDirectories))
-            .Where(path => Path.GetFileName(Path.GetDirectoryName(path)) != ".tmp").Sum(path => new FileInfo(path).Length);
+
+        // Only shards count. The disks also hold metadata snapshots, whose size does not depend on that of the objects.
+        var used = "123456".SelectMany(name => Directory.GetDirectories(_directory.Join(name.ToString())))
+            .Where(path => Path.GetFileName(path) is "packs" or [_, _]).SelectMany(Directory.GetFiles).Sum(path => new FileInfo(path).Length);
         ((double)used / Sizes.Sum()).ShouldBeInRange(1.5, 1.55);
 
         var disks = server.Services.GetRequiredService<LocalDiskSet>();
