@@ -76,7 +76,9 @@ internal sealed class CrashSimulator : IDisposable
     public void CheckEnd()
     {
         var model = new CrashModel();
-        Recording.Trace.ForEach(model.Apply);
+
+        // The model drops the writes of a failed sync, but the real files keep them, because the recorder only pretends that the sync failed.
+        Recording.Trace.FindAll(record => record.Operation != TraceOperation.SyncFail).ForEach(model.Apply);
         var made = NewDisk();
         new PowerLoss(NameSurvival.All, ContentSurvival.All, seed: 0).SaveTo(made, model);
         FileTree.Differences(ServerRecording.DataOf(_directory), made).ShouldBeEmpty();
