@@ -81,7 +81,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             if (state != entry.State)
             {
                 await pool.UpdateAsync(map => map.Epoch == layout.Map.Epoch && map.Find(entry.Id) == entry ? map.With(entry with { State = state }) : map, cancellationToken);
-                LogDrainState(pool.Logger, entry, state == DiskState.Drained ? "is drained and can be removed" : "is needed again by a write that finished late");
+                LogDrainState(pool.Logger, entry, state == DiskState.Drained ? "is drained" : "is needed again by a write that finished late");
             }
             else if (state == DiskState.Drained && (entry.IsGone || IsDetached(layout, entry)))
             {
