@@ -17,6 +17,7 @@ internal static class ExternalCommand
         return process.ExitCode == 0 ? streams[0].Trim() : throw new LoadException($"{program} {string.Join(' ', arguments)} failed: {streams[1].Trim()}");
     }
 
+    /// <summary>Starts a program.</summary>
     /// <exception cref="LoadException">The program cannot be started.</exception>
     public static Process Start(ProcessStartInfo start)
     {

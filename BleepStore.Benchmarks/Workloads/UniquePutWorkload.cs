@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using BleepStore.Benchmarks.Load;
 using BleepStore.Benchmarks.Wire;
 
@@ -15,7 +16,7 @@ internal sealed class UniquePutWorkload(RequestFactory requests, long sizeBytes,
     private static readonly UploadSigning Signing = new(UploadForm.Unsigned, Checksum: null);
 
     private readonly Payload _shared = new(sizeBytes);
-    private readonly string _prefix = $"put/{Guid.NewGuid():n}/";
+    private readonly string _prefix = $"put/{RandomNumberGenerator.GetHexString(32, lowercase: true)}/";
 
     public override IReadOnlyList<IRequestSource> Open(int connections) => [.. Enumerable.Range(0, connections).Select(connection => Open(connection, Math.Max(1, keys / connections)))];
 
@@ -32,7 +33,7 @@ internal sealed class UniquePutWorkload(RequestFactory requests, long sizeBytes,
     {
         public PreparedRequest Next()
         {
-            Random.Shared.NextBytes(stamps);
+            RandomNumberGenerator.Fill(stamps);
             return ring.Next();
         }
     }

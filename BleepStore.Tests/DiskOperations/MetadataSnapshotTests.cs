@@ -8,7 +8,6 @@ using BleepStore.Tests.Background;
 using BleepStore.Tests.Ownership;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 
 namespace BleepStore.Tests.DiskOperations;
 

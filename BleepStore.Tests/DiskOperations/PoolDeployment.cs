@@ -78,6 +78,7 @@ internal sealed class PoolDeployment : IAsyncDisposable
         await Snapshots.StopAsync(Token);
     }
 
+    /// <summary>Stops the server.</summary>
     /// <param name="isClean">False to skip the final snapshot, as a crash does.</param>
     public async Task StopAsync(bool isClean)
     {

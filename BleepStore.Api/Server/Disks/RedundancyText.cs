@@ -42,6 +42,7 @@ internal static class RedundancyText
         return string.Join(' ', sentences);
     }
 
+    /// <summary>Describes the failures that metadata with snapshots survives.</summary>
     /// <param name="window">The age that the latest snapshot can reach while the metadata changes.</param>
     /// <param name="devices">The device of each copy.</param>
     public static string OfSnapshots(string location, TimeSpan window, string[] devices, string metadataDevice)
@@ -60,6 +61,7 @@ internal static class RedundancyText
             : $"{text} Some copies share a device, so it {Survives(others, "device")}.";
     }
 
+    /// <summary>Describes the failures that a cluster's metadata survives.</summary>
     /// <param name="zones">The zone of each voting member, or null for a member without a zone.</param>
     public static string OfQuorum(string?[] zones)
     {

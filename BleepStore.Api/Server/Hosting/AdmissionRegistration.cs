@@ -8,6 +8,7 @@ namespace BleepStore.Api.Server.Hosting;
 /// <summary>Registers the configured memory budget and rate limits.</summary>
 internal static class AdmissionRegistration
 {
+    /// <summary>Adds the memory budget and the request limits.</summary>
     /// <param name="code">The code of the disk pool, or null without a pool.</param>
     public static IServiceCollection AddAdmission(this IServiceCollection services, BleepStoreOptions options, ErasureCode? code, TimeProvider time)
     {

@@ -259,6 +259,7 @@ public sealed class PoolServerTests : IDisposable
         return output.ToString() + errors;
     }
 
+    /// <summary>Starts a server with one disk directory for each character.</summary>
     /// <param name="faulty">The file system of the directory <c>1</c>.</param>
     private Task<TestServer> StartAsync(string disks, Action<TestServerOptions>? configure = null, IFileSystem? faulty = null) => TestServer.StartAsync(options =>
     {

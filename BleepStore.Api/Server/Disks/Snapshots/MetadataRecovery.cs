@@ -184,7 +184,9 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             Array.ForEach(Directory.GetFiles(_workspace), File.Delete);
             foreach (var name in RootKeyFile.Suffixes.Select(suffix => StagedSnapshot.KeyFile + suffix).Append(Path.GetFileName(RestoredFile)).Where(info.Files.ContainsKey))
             {
+#pragma warning disable CA2000 // The using declaration disposes it.
                 await using var source = File.OpenRead(Path.Join(directory, name));
+#pragma warning restore CA2000
                 SnapshotFolder.CopyVerified(source, Path.Join(_workspace, name), info.Files[name], cancellationToken.ThrowIfCancellationRequested);
             }
 

@@ -35,6 +35,7 @@ internal sealed class StagedSnapshot : IDisposable
     /// <summary>Returns the name of the metadata file in a snapshot.</summary>
     public static string FileNameOf(MetadataEngine engine) => engine == MetadataEngine.Sqlite ? "metadata.db" : LocalRowStore.FileName;
 
+    /// <summary>Copies the metadata and the root key file to a directory beside the database.</summary>
     /// <param name="keyPath">The root key file, or null if the key comes from the environment.</param>
     public static async Task<StagedSnapshot> CreateAsync(OpenedStore store, MetadataOptions options, string? keyPath, DateTimeOffset now, CancellationToken cancellationToken)
     {
