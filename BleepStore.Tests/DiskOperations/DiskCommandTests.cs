@@ -57,6 +57,7 @@ public sealed class DiskCommandTests
         await store.GetAsync("/readyz");
         (await store.GetAsync("/metrics")).ShouldMatch($@"\nbleepstore_disk_online\{{[^}}]*location=""{store.Disks[0]}""[^}}]*\}} 0\n");
         (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldMatch($@"offline +- +- +{store.Disks[0]}");
+        (await store.RunAsync(ExitCodes.Failure, "orphans", "list")).ShouldContain("is offline");
         (await store.RunAsync(ExitCodes.Success, "disk", "fail", store.Disks[0], "--wait", "--timeout", "100s")).ShouldContain("The repair is complete.");
 
         (await store.RunAsync(ExitCodes.Failure, "disk", "replace", store.Disks[1])).ShouldContain("is online");

@@ -5,6 +5,7 @@ using BleepStore.Api.Maintenance.Background;
 using BleepStore.Api.Maintenance.Ownership;
 using BleepStore.Api.Server.Configuration;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Admin;
 
@@ -12,13 +13,13 @@ namespace BleepStore.Api.Server.Admin;
 /// Routes that show or change which metadata database owns the storage (<c>/admin/storage</c>), and that list or delete blobs that the metadata does
 /// not reference (<c>/admin/orphans</c>).
 /// </summary>
-internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options) : IAdminRoutes
+internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options, PoolObjectStorage? pool = null) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
     [
         new("GET", "/admin/storage", ShowAsync),
         new("POST", "/admin/storage/claim", ClaimAsync),
-        new("GET", "/admin/orphans", (_, _) => ValueTask.FromResult(AdminResponse.Lines(token => ScanAsync(includeForeign: true, delete: false, token)))),
+        new("GET", "/admin/orphans", (_, _) => ValueTask.FromResult(Scan(includeForeign: true, delete: false))),
         new("DELETE", "/admin/orphans", PurgeAsync),
     ];
 
@@ -50,8 +51,13 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
         var (includeForeign, isDryRun) = (ParseFlag(request, "include_foreign"), ParseFlag(request, "dry_run"));
         return !ownership.IsTracked ? AdminResponse.Conflict("Cannot purge orphans: an in-memory store cannot prove that it owns the storage.")
             : !await ownership.VerifyAsync(cancellationToken) ? AdminResponse.Conflict($"Cannot purge orphans. {ownership.Mismatch}")
-            : AdminResponse.Lines(token => ScanAsync(includeForeign, delete: !isDryRun, token));
+            : Scan(includeForeign, delete: !isDryRun);
     }
+
+    private AdminResponse Scan(bool includeForeign, bool delete)
+        => pool?.Status.Disks.FirstOrDefault(disk => disk.State is DiskState.Active or DiskState.Failed && !disk.Status.IsOnline) is { } offline
+            ? AdminResponse.Conflict($"Cannot search for orphans while disk {offline.Id} is offline. Bring it back, or replace or drain it.")
+            : AdminResponse.Lines(token => ScanAsync(includeForeign, delete, token));
 
     // The summary comes last, so a response without it was interrupted.
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ScanAsync(bool includeForeign, bool delete, [EnumeratorCancellation] CancellationToken cancellationToken)
