@@ -30,7 +30,7 @@ public sealed record ClusterReplicaHealth
     /// <summary>True while the node is looking for absent shards, or has <see cref="Missing"/> or <see cref="Corrupt"/> shards.</summary>
     public bool IsRepairing { get; init; }
 
-    /// <summary>The number of under-replicated blobs of which the node could hold another shard.</summary>
+    /// <summary>The number of under-replicated blobs that need a shard that the node could store.</summary>
     public long Missing { get; init; }
 
     /// <summary>The number of shards on the node's disks that were found corrupt or absent and await repair.</summary>

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// The attributes that link a row to the transaction that wrote it. Only rows that commits can be conditional on have them. In each
-/// transaction, one such row is the anchor and lists all other rows. The rest only refer to the anchor, which keeps them small.
+/// The attributes that link a row to the transaction that wrote it. A transaction stamps only the rows that its conditions check.
+/// One stamped row, the anchor, lists all other rows of the transaction. The other stamps only refer to the anchor, so they stay small.
 /// </summary>
 /// <param name="Version">The number of times that this row has been written.</param>
 /// <param name="Anchor">The key of the anchor.</param>

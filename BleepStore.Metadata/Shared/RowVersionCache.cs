@@ -4,7 +4,7 @@ namespace BleepStore.Metadata.Shared;
 internal readonly record struct VersionedValue(ReadOnlyMemory<byte> Value, long Version);
 
 /// <summary>
-/// Caches the database's version number for rows that commits can be conditional on. Some engines compare this number instead of the value
+/// Caches the database's version number for rows that commit conditions can check. Some engines compare this number instead of the value
 /// to check a <see cref="RowCondition"/>. These rows never have the same value twice, so a cached value always maps to the right version.
 /// </summary>
 /// <param name="read">Reads the current state of rows, in the order of the keys. An absent row is null.</param>
