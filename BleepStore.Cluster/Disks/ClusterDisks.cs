@@ -54,7 +54,9 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Sets the other members. A member without an ID keeps the ID that its address had, because a rejoining node has none for a while.</summary>
+    /// <summary>
+    /// Sets the other cluster members. A rejoining node has no ID for a while, so a member without an ID keeps the ID that was last known for its address.
+    /// </summary>
     public void SetPeers(IEnumerable<ClusterPeer> others)
     {
         lock (_lock)
@@ -104,7 +106,7 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
             var (before, source) = (_snapshot, local.Disks);
             ImmutableArray<SharedDisk> own = [.. source.Cast<ILocalDisk>().Select(disk => before.Local.FirstOrDefault(shared => shared.Inner == disk) ?? new SharedDisk(disk, self, Repairs))];
 
-            // A disk that was moved to another node can be reported by both nodes. The node on which it is online has it.
+            // A disk that was moved to another node can be reported by both nodes. The report in which the disk is online takes precedence.
             var all = own.Concat<IDisk>(_links.SelectMany(static link => link.Disks));
             ImmutableArray<IDisk> disks = [.. all.GroupBy(static disk => disk.Id).Select(static same => same.FirstOrDefault(static disk => disk.Status.IsOnline) ?? same.First())];
             ImmutableArray<string> nodes = [.. _links.Select(static link => link.Peer.Id).Append(self.Id).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];

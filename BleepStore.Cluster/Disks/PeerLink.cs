@@ -13,7 +13,7 @@ namespace BleepStore.Cluster.Disks;
 /// <summary>Polls one peer for its disks and decides whether the peer is online.</summary>
 internal sealed partial class PeerLink : IAsyncDisposable
 {
-    // Silence is counted in ticks instead of elapsed time, so that a pause of this process is not blamed on the peer.
+    // The time that the peer takes to respond is counted in timer ticks instead of elapsed time, so that a pause of this process is not blamed on the peer.
     private const int TicksPerPoll = 3;
     private const int SilentTicks = 8;
     private const string Silent = "is not responding";
@@ -61,7 +61,10 @@ internal sealed partial class PeerLink : IAsyncDisposable
     /// <summary>True if the peer is running but does not serve its disks yet.</summary>
     public bool IsStarting => _problem == Starting;
 
-    /// <summary>Returns the connections to the peer. An offline peer is polled once, unless it is silent, because it may have just restarted.</summary>
+    /// <summary>
+    /// Returns the connections to the peer. An offline peer may have just restarted, so this method polls it once. It does not poll a silent peer, which is a
+    /// peer that went offline by leaving polls unanswered.
+    /// </summary>
     /// <exception cref="StorageUnavailableException">The peer is offline.</exception>
     public async ValueTask<PeerConnection> ConnectAsync(CancellationToken cancellationToken)
     {
@@ -74,7 +77,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
         return _connection ?? throw new StorageUnavailableException($"Node {Peer.Id} {_problem ?? Silent}.");
     }
 
-    /// <summary>Records a response from the peer. A peer that serves requests is not silent, however late its report is.</summary>
+    /// <summary>Records a response from the peer. A peer that serves requests stays online, however late its response to a poll is.</summary>
     public void OnResponse() => _ticksWaited = 0;
 
     /// <summary>Fetches the peer's report, or waits for the poll in progress. Never throws.</summary>
@@ -146,7 +149,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
             {
-                // The poll timed out or the link was closed. The ticks decide whether the peer is silent.
+                // The poll timed out or the link was closed. RunAsync takes the peer offline if polls stay unanswered for too many ticks.
                 return;
             }
             catch (Exception e) when (e is HttpRequestException or IOException or JsonException)

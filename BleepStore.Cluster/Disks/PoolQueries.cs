@@ -8,7 +8,9 @@ internal static class PoolQueries
 {
     private static readonly TimeSpan RecountTimeout = TimeSpan.FromSeconds(4);
 
-    /// <summary>Recounts the repair queue. If that fails or the queue is too long, returns the earlier counts, in which no node is dispensable.</summary>
+    /// <summary>
+    /// Recounts the repair queue. If that fails or the queue is too long, returns the earlier counts, and reports no node as dispensable (safe to stop).
+    /// </summary>
     public static async Task<PoolStatus> GetCurrentStatusAsync(this PoolObjectStorage pool, CancellationToken cancellationToken)
     {
         // The status request may have been authenticated from the local metadata replica, but the counts must be current.

@@ -4,10 +4,13 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>Counts the shards that repair writes to this node. Repair verifies a suspect shard before it replaces it, which reveals the reason.</summary>
+/// <summary>
+/// Counts the shards that repair writes to this node. Repair verifies a possibly damaged shard before it replaces that shard. The result of the verification
+/// shows whether the write replaces a corrupt shard or adds a missing one.
+/// </summary>
 internal sealed class RepairCounter
 {
-    // A corrupt shard that is rebuilt on another node is never removed from the set.
+    // The set of corrupt shards needs a limit, because a shard that is rebuilt on another node is never removed from it.
     private const int MaxRemembered = 10_000;
 
     private readonly ConcurrentDictionary<BlobId, bool> _corrupt = new();

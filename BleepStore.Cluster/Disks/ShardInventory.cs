@@ -57,7 +57,7 @@ internal sealed partial class ShardInventory(IDiskSet disks, PoolObjectStorage p
             listings[disk.Id] = (disk, await ListAsync(disk, cancellationToken));
         }
 
-        // The pool locates the blobs of the local backend when it converts them.
+        // Blobs of the local backend are skipped. The pool finds their replicas when it converts these blobs.
         var unlisted = pool.Context.ListBlobsAsync(cancellationToken).Where(static blob => blob.Backend == Placement.BackendName)
             .SelectMany(static blob => Placement.Parse(blob.Id, blob.Locator).ListShards(blob.Id, blob.Length))
             .Where(place => listings.TryGetValue(place.Disk, out var listing) && !listing.Shards.Contains(place.Shard.Id));
@@ -84,7 +84,7 @@ internal sealed partial class ShardInventory(IDiskSet disks, PoolObjectStorage p
         return shards;
     }
 
-    // Without another node, there is no cluster status that could wrongly call a peer safe to stop.
+    // A single node skips the check. The check keeps the cluster status from wrongly reporting a peer as safe to stop, and a single node has no peers.
     private List<ILocalDisk> FindPending()
         => disks.Nodes.Length < 2 ? [] : [.. disks.Disks.OfType<ILocalDisk>().Where(disk => !_checked.ContainsKey(disk.Id) && disk.Status.IsOnline)];
 

@@ -10,7 +10,7 @@ internal sealed record UpdatePoolMap : MetadataCommand<bool>
 
     public required string Value { get; init; }
 
-    /// <summary>The map's epoch. It is stored only if it is higher than the current one.</summary>
+    /// <summary>The map's epoch, which increases with every change that can require blobs to move. It is stored only if it exceeds the stored epoch.</summary>
     public required long Epoch { get; init; }
 
     public override bool FreesSpace => true;

@@ -6,7 +6,10 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>Maintains the disk pool's queues of repairs and of shard deletions.</summary>
 internal static class PoolSteps
 {
-    /// <summary>Returns whether a segment is in the pool and its locator lacks the current epoch. Other segments cause no read.</summary>
+    /// <summary>
+    /// Returns true if a segment is in the pool and its locator lacks the current epoch, the counter of pool changes that can require blobs to move. The epoch
+    /// is not read for a segment of another backend.
+    /// </summary>
     public static bool NeedsRepair(this IMetadataTransaction transaction, Segment segment)
         => segment.Backend == PoolRows.Backend && PoolRows.EpochOf(segment.Locator) is var epoch && (epoch == 0 || epoch != transaction.GetPoolEpoch());
 

@@ -5,8 +5,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Row operations for the disk pool. Every write of a pool blob reads the epoch, so a guard would serialize all writers. The epoch is therefore
-/// treated like the settings of a bucket: it is cached, read without a guard, and changed only while its pseudo-bucket is closed.
+/// Row operations for the disk pool. The pool's epoch counts the changes that can require blobs to move. Every write of a pool blob reads the epoch, so
+/// guarding that read against concurrent changes would serialize all writers. The epoch is therefore treated like the settings of a bucket: it is cached, read
+/// without a guard, and changed only while its pseudo-bucket is closed.
 /// </summary>
 internal sealed partial class SharedTransaction
 {

@@ -42,7 +42,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         var before = layout.PlacementOf(blob);
         var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
 
-        // Before a readable shard is given up, the shards that stay are read in full.
+        // If the plan gives up a readable shard, first verify the shards that stay by reading them in full.
         var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id)), false);
         if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
             && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
@@ -75,7 +75,10 @@ internal sealed class BlobRepairer(PoolContext pool)
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused: null, cancellationToken) && after.Slots.All(slot => slot.Disk != eviction.Source);
     }
 
-    /// <summary>Reads the selected shards and updates their slots. Also returns the disks whose selected shards could not be checked.</summary>
+    /// <summary>
+    /// Reads the selected shards, and returns a placement that marks the corrupt and absent ones as suspect and the intact ones as confirmed. Also returns the
+    /// disks whose selected shards could not be checked.
+    /// </summary>
     public static async ValueTask<(Placement Placement, HashSet<DiskId> Unreachable)> VerifyAsync(
         PoolLayout layout, StoredBlob blob, Placement placement, Func<Slot, bool> isSelected, CancellationToken cancellationToken)
     {
@@ -141,7 +144,8 @@ internal sealed class BlobRepairer(PoolContext pool)
         var locator = (after with { Revision = before.Revision + 1 }).ToString();
         var isCommitted = hasChanged && await pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards)), cancellationToken);
 
-        // Another repair may have committed the same shards. The releaser checks that before it deletes them.
+        // Queue the deletion of the shards that this repair wrote but did not commit. Another repair may have committed the same shards, so ShardReleaser
+        // checks the current locator before it deletes them.
         var surplus = ToReleases((unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)));
         if (!surplus.IsEmpty)
         {

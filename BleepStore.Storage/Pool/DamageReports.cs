@@ -3,10 +3,12 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Records corrupt and absent shards by marking them as suspect in their blob's locator, which queues the blob for repair.</summary>
+/// <summary>
+/// Records corrupt and absent shards by marking them as suspect (possibly damaged) in their blob's locator. Committing that locator queues the blob for repair.
+/// </summary>
 internal sealed partial class DamageReports(PoolContext pool)
 {
-    // Further reports are dropped. Later reads and the scrub find that damage again.
+    // Reports beyond this limit are dropped. Later reads and the scrub find that damage again.
     private const int MaxPending = 10_000;
 
     private readonly ConcurrentDictionary<(DiskId Disk, Shard Shard), bool> _pending = new();

@@ -23,10 +23,10 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
 
     public DiskSession? Session { get; set; }
 
-    /// <summary>The reason why the directory has no session.</summary>
+    /// <summary>The reason why no disk is open in the directory.</summary>
     public string Problem { get; set; } = NotResponding;
 
-    /// <summary>The ID of a disk of which the directory holds a copy. The copy stays unused even if the original goes offline.</summary>
+    /// <summary>If the directory holds a copy of another disk, the ID of that disk. The copy stays unused even if the original goes offline.</summary>
     public DiskId CopyOf { get; set; }
 
     /// <summary>The latest probe, which may still be running.</summary>

@@ -64,7 +64,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     private static PoolChangeException Rejection(string summary, IEnumerable<DiskDirectory> directories, Func<DiskDirectory, string?> problemOf)
         => new(summary + string.Concat(directories.Select(directory => $"{Environment.NewLine}  {directory.Path}: {problemOf(directory)}")));
 
-    // A remembered directory is of no further interest if it is another name for a configured one, or if its disk has moved to a configured one.
+    // Drops a remembered directory if it is another name for a configured directory, or if its disk has moved to a configured directory.
     private void DropMovedDirectories(ImmutableArray<KnownDisk> known)
     {
         var configured = mounts.Directories.Where(directory => directory.IsConfigured).Select(directory => directory.Content).ToList();
@@ -98,7 +98,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     private bool ShouldInitialize(ImmutableArray<KnownDisk> known)
     {
-        // One of several empty directories may be the mount point of an intact disk, so a cluster node that remembers several disks waits for them.
+        // An empty directory may be the mount point of an intact disk that is not mounted yet. A cluster node that remembers several disks therefore waits for
+        // those disks instead of creating new ones.
         var isEmpty = mounts.Directories.All(directory => directory.Content.Identity is null);
         var mayBeUnmounted = settings.Node.Length > 0 && known.Length > 1;
         return settings.Access == DiskAccess.Serve && (settings.IsFirstStart || (settings.MayStartEmpty && isEmpty && !mayBeUnmounted));

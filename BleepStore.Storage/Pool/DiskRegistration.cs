@@ -29,7 +29,7 @@ internal static class DiskRegistration
         return affectsBlobs ? updated.NextEpoch() : updated;
     }
 
-    /// <summary>Returns the entry for a disk that will not return. Its shards are rebuilt on other disks, and the entry is then removed.</summary>
+    /// <summary>Returns the entry for a disk that will not return. The disk's shards are rebuilt on other disks, and the entry is then removed.</summary>
     public static DiskEntry Retire(DiskEntry entry) => entry with { State = entry.State == DiskState.Drained ? DiskState.Drained : DiskState.Draining, IsGone = true };
 
     private static PoolMap RetireReplaced(PoolMap map, DiskStatus added, IDiskSet disks)

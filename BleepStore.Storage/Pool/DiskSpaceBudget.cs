@@ -18,7 +18,7 @@ internal sealed class DiskSpaceBudget(DiskSpaceBudget.Counters device, long? min
 
     public void Measure(Func<long> freeBytes, long totalBytes)
     {
-        // Read the counter first, so that a write that settles during the measurement is counted twice instead of not at all.
+        // Read the counter before measuring. A write that is settled during the measurement is then counted twice instead of not at all.
         var settled = Volatile.Read(ref device.Settled);
         Volatile.Write(ref _limit, settled + freeBytes() - ReserveOf(totalBytes, minFree));
     }

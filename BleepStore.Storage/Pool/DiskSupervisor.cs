@@ -47,7 +47,8 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             await ChangeAsync(entry, DiskRegistration.Retire(entry), cancellationToken);
         }
 
-        // When many domains are offline, the network is the likely cause, and most of their blobs could not be rebuilt anyway.
+        // Give up no disk while many failure domains are offline. The network is then the likely cause, and most blobs on the offline disks could not be
+        // rebuilt anyway.
         var offline = layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).ToList();
         var replicas = layout.Code.Replicas;
         if (offline.Count == 0 || offline.DistinctBy(layout.Domains.DomainOf, StringComparer.Ordinal).Count() > replicas.Parity
@@ -72,7 +73,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             return;
         }
 
-        // After the survey, every blob with a shard on a draining disk is in the queue.
+        // The survey checks every blob after a change to the pool map. Once it has finished, every blob with a shard on a draining disk is in the repair queue.
         var needed = await pool.ListRepairsAsync(cancellationToken)
             .SelectMany(blob => layout.PlacementOf(blob).Slots.Select(slot => slot.Disk)).ToHashSetAsync(cancellationToken: cancellationToken);
         foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsMember))

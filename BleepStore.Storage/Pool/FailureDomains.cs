@@ -26,7 +26,8 @@ internal sealed class FailureDomains
         _sizes = SizesBy(_domainOf);
         if (configured is { } wanted && !Fits(wanted) && Count(NodeOf) == 1 && members.Length >= wanted.Width)
         {
-            // The operator asked for more shards than the devices can hold independently. The tolerance reports the consequence.
+            // The configured code has more shards than the devices can hold independently, so each disk becomes a domain. GetTolerance reports how many device
+            // failures a blob still survives.
             _domainOf = DiskOf;
             _sizes = SizesBy(_domainOf);
         }

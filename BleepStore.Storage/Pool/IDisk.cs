@@ -32,7 +32,9 @@ internal sealed record DiskStatus(string Node, string Path)
     /// <summary>True if the directory was a node's only storage before the pool existed, and may hold blobs of the local backend.</summary>
     public bool HasLegacyBlobs { get; init; }
 
-    /// <summary>The disk that this one replaced in the same directory, if known. The pool gives that disk up without waiting.</summary>
+    /// <summary>
+    /// The old disk that this disk replaced in the same directory, if known. The pool gives up the old disk without waiting for it to return.
+    /// </summary>
     public DiskId Replaces { get; init; }
 
     public bool IsOnline => Problem is null;

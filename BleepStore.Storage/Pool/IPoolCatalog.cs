@@ -18,8 +18,8 @@ internal interface IPoolCatalog
     ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Compares and swaps the pool map. Once this returns true, every blob committed with another epoch in its locator is queued for repair, and
-    /// every blob committed earlier is visible to <see cref="ListBlobsAsync"/>.
+    /// Compares and swaps the pool map. The map's epoch increases with every change that can require blobs to move. Once this method returns true, committing a
+    /// locator with a different epoch queues its blob for repair, and every blob committed earlier is visible to <see cref="ListBlobsAsync"/>.
     /// </summary>
     ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken);
 
@@ -29,9 +29,9 @@ internal interface IPoolCatalog
     ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Replaces a blob's locator, sets its backend to the pool and queues the releases, in one transaction. The blob leaves the repair queue if
-    /// the new locator has the current epoch, and otherwise enters it. Returns false and changes nothing if the blob is not in use or its
-    /// backend or locator differs from <paramref name="expected"/>.
+    /// Replaces a blob's locator, sets its backend to the pool and queues the shard deletions in <paramref name="releases"/>, in one transaction. The blob is
+    /// removed from the repair queue if the new locator has the current epoch, and is added to the queue otherwise. Returns false and changes nothing if the
+    /// blob is not in use, or if its backend or locator differs from <paramref name="expected"/>.
     /// </summary>
     ValueTask<bool> RelocateAsync(StoredBlob expected, string locator, ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
 
@@ -41,11 +41,11 @@ internal interface IPoolCatalog
     /// <summary>Removes a blob from the repair queue, unless the blob is in use.</summary>
     ValueTask ForgetRepairAsync(BlobId blob, CancellationToken cancellationToken);
 
-    /// <summary>Queues releases. An entry for the same disk, shard ID and locator is replaced.</summary>
+    /// <summary>Queues shard deletions. An entry for the same disk, shard ID and locator is replaced.</summary>
     ValueTask AddReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
 
     ValueTask<ImmutableArray<ShardRelease>> ListReleasesAsync(DiskId disk, Shard? after, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Removes the entries whose times have not changed.</summary>
+    /// <summary>Removes queued shard deletions, except those that have been queued again with another time.</summary>
     ValueTask RemoveReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
 }

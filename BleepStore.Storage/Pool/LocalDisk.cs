@@ -131,7 +131,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
         }
 
-        // The first check protects the replicas of another disk at this path. The second one proves that a file that was not found is really gone.
+        // Check the mount before and after the deletion. The first check keeps the deletion from removing a replica on another disk that is now mounted at this
+        // path. The second check proves that a file that was not found is really gone.
         await session.RunAsync(session.Files.RequireMounted, cancellationToken);
         await session.WaitAsync(RemoveAsync(), cancellationToken);
         await session.RunAsync(session.Files.RequireMounted, cancellationToken);

@@ -18,8 +18,9 @@ internal readonly record struct Slot(DiskId Disk, string Locator, bool IsSuspect
 }
 
 /// <summary>
-/// Lists the disks that hold a blob's shards. It is stored as the blob's locator, in the form <c>epoch:revision:data shards:slot,slot,…</c>.
-/// A slot is empty or <c>[?]disk[@pack locator]</c>, where the question mark means suspect.
+/// Lists the disks that hold a blob's shards, with one <see cref="Slot"/> per shard. The list is stored as the blob's locator, in the form
+/// <c>epoch:revision:data shards:slot,slot,…</c>. A slot is empty or <c>[?]disk[@pack locator]</c>. The question mark means that the shard is suspect: it may
+/// be absent or corrupt.
 /// </summary>
 /// <param name="DataShards">The number of slots that hold data. The remaining slots hold parity.</param>
 internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
@@ -28,8 +29,8 @@ internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
     public const string BackendName = "pool";
 
     /// <summary>
-    /// The epoch of the pool map that the placement satisfies, or 0 if it needs repair. The metadata queues a repair for every locator that is
-    /// committed with another epoch than the current one.
+    /// The epoch of the pool map that the placement satisfies, or 0 if the blob needs repair. The map's epoch increases with every change that can require
+    /// blobs to move. The metadata queues a repair whenever a locator is committed with an epoch other than the current one.
     /// </summary>
     public long Epoch { get; init; }
 

@@ -128,7 +128,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             var placement = layout.PlacementOf(blob);
             var margin = layout.MarginOf(placement);
 
-            // A suspect shard on an offline disk could not be verified and may be intact.
+            // A shard that is marked as possibly damaged (suspect) cannot be verified while its disk is offline, so it may still be intact.
             var recoverable = placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.MayBeReadable(slot.Disk));
             var parity = layout.Accepts(placement.Code, blob.Length) ? placement.Code.Parity : layout.Code.Parity;
             return new Counts(

@@ -22,7 +22,7 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
 
     public ILogger Logger => logger;
 
-    /// <summary>Shards that were released after this time are kept, because the latest metadata snapshot may still refer to them.</summary>
+    /// <summary>Shards that were queued for deletion after this time are kept, because the latest metadata snapshot may still refer to them.</summary>
     public DateTimeOffset ReleaseCutoff
     {
         get => new(Volatile.Read(ref _releaseCutoffTicks), TimeSpan.Zero);

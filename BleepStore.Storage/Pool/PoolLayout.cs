@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Decides where shards belong, given one version of the pool map. Only the status of the disks changes over its lifetime.</summary>
+/// <summary>Decides where shards belong, given one version of the pool map. During the lifetime of a layout, only the status of the disks changes.</summary>
 internal sealed class PoolLayout
 {
     private readonly Dictionary<DiskId, IDisk> _disks = [];
@@ -81,10 +81,16 @@ internal sealed class PoolLayout
     /// <summary>Returns true if a blob has all the shards of its own code on the right disks.</summary>
     public bool IsComplete(Placement placement) => FindKeepers(placement.Code, placement.Slots).All(disk => !disk.IsNone);
 
-    /// <summary>Sets a placement's epoch, which determines whether the blob is queued for repair.</summary>
+    /// <summary>
+    /// Sets a placement's epoch to the map's epoch if the placement satisfies this layout, and to 0 otherwise. Committing a placement with epoch 0 queues the
+    /// blob for repair.
+    /// </summary>
     public Placement Stamp(Placement placement, long length) => placement with { Epoch = IsSatisfiedBy(placement, length) ? Map.Epoch : 0 };
 
-    /// <summary>Returns, for each slot, its disk if the shard is confirmed and may stay there, and no disk otherwise.</summary>
+    /// <summary>
+    /// Returns the keeper of each slot (shard position). A keeper is a disk whose shard may stay there and is not marked as possibly damaged. A slot without a
+    /// keeper gets the default ID, which means no disk.
+    /// </summary>
     public DiskId[] FindKeepers(ErasureCode code, ImmutableArray<Slot> slots)
     {
         var chosen = new List<Member>(slots.Length);
@@ -102,8 +108,8 @@ internal sealed class PoolLayout
     }
 
     /// <summary>
-    /// Chooses disks for the slots that have no keeper, at random and weighted by free space. The result is null for the keepers' slots, and
-    /// for slots for which no disk is available.
+    /// Chooses a disk for each slot (shard position) that has no disk in <paramref name="keepers"/>, at random and weighted by free space. The result is null
+    /// for a slot that already has a disk, and for a slot for which no disk is available.
     /// </summary>
     /// <param name="keepers">The disks that already hold shards, by slot. May be empty.</param>
     /// <param name="shardLength">The free space that a disk needs.</param>
@@ -157,7 +163,10 @@ internal sealed class PoolLayout
         return domains.Count - atRisk >= code.Data;
     }
 
-    /// <summary>Returns the number of reachable, confirmed shards that a blob can still lose. Negative if the blob is unreadable.</summary>
+    /// <summary>
+    /// Returns how many more shards a blob can lose, or a negative number if the blob is unreadable. Only shards that are on online disks and are not marked as
+    /// possibly damaged count.
+    /// </summary>
     public int MarginOf(Placement placement) => placement.Slots.Count(slot => slot.IsConfirmed && IsOnline(slot.Disk)) - placement.DataShards;
 
     /// <summary>Returns a pseudorandom number above 0 and at most 1.</summary>

@@ -18,7 +18,7 @@ internal enum DiskState
     Failed,
 }
 
-/// <summary>A disk as operators see it. The status of a disk that no node reports is offline and has the last known location.</summary>
+/// <summary>A disk as operators see it. If no node reports the disk, its status is offline and shows its last known location.</summary>
 internal sealed record DiskReport(DiskId Id, DiskState State, DiskStatus Status);
 
 /// <summary>The failures that blobs written now survive.</summary>

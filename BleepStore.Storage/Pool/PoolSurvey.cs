@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Checks every blob once after the pool map has changed, and queues those that are misplaced. It also gives blobs of the local backend a
-/// placement. Progress is saved in the map, so another node or a later process continues from there.
+/// Runs the survey, which checks every blob once after the pool map has changed and queues the misplaced blobs for repair. The survey also gives each blob of
+/// the local backend a pool locator. Progress is saved in the map, so another node or a later process continues from there.
 /// </summary>
 internal sealed class PoolSurvey(PoolContext pool)
 {
@@ -17,7 +17,7 @@ internal sealed class PoolSurvey(PoolContext pool)
     {
         var (layout, started) = (pool.Layout, pool.Time.GetTimestamp());
 
-        // A node that is still starting would be seen as lacking all its shards.
+        // Wait for nodes that have not reported their disks. A node that is still starting would otherwise appear to lack all its shards.
         if (layout.Map.IsSurveyed || (!layout.SilentNodes.IsEmpty && pool.Time.GetElapsedTime(_createdAt) < pool.Options.FailAfter && !IsDraining(layout)))
         {
             return false;
@@ -51,11 +51,15 @@ internal sealed class PoolSurvey(PoolContext pool)
             return;
         }
 
-        // If this fails, the blob was deleted or received a new locator. The metadata checks that locator's epoch.
+        // A failed swap needs no retry, because the blob was deleted or received a new locator. The metadata queues a repair if that new locator was made for
+        // an outdated pool map.
         await pool.Catalog.RelocateAsync(blob, layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length).ToString(), [], cancellationToken);
     }
 
-    /// <summary>Finds the disks that hold a replica of a blob of the local backend. A disk that cannot be asked stays suspect.</summary>
+    /// <summary>
+    /// Finds the disks that hold a replica of a blob of the local backend. If a disk cannot be queried, its replica stays marked as suspect (possibly absent or
+    /// corrupt).
+    /// </summary>
     private static async ValueTask<Placement> LocateAsync(PoolLayout layout, StoredBlob blob, Placement candidates, CancellationToken cancellationToken)
     {
         var slots = await Task.WhenAll(candidates.Slots.Select(async (slot, index) =>

@@ -20,7 +20,7 @@ internal sealed class Rebalancer(PoolContext pool, BlobRepairer repairer)
         var layout = pool.Layout;
         var disks = layout.Map.Disks.Where(entry => entry.State == DiskState.Active).Select(entry => layout.Find(entry.Id)).OfType<IDisk>().ToList();
 
-        // The space of moved shards is freed only after the release delay. An earlier pass would move too much.
+        // The old copy of a moved shard is deleted only after ReleaseDelay. A pass before then would see the disk as still full and move too much.
         if (!layout.Map.IsSurveyed || disks.Exists(disk => disk.Status is not { IsOnline: true, TotalBytes: > 0 })
             || (_lastPass is { } last && last.Epoch == layout.Map.Epoch && pool.Time.GetElapsedTime(last.At) < pool.Options.ReleaseDelay + Interval))
         {
@@ -57,7 +57,7 @@ internal sealed class Rebalancer(PoolContext pool, BlobRepairer repairer)
             .TakeWhile(_ => mayContinue() && pool.Layout.Map.Epoch == layout.Map.Epoch && disks.Exists(disk => Spend(disk.Id, 0)))
             .Where(blob => layout.PlacementOf(blob).Slots.Any(slot => Spend(slot.Disk, 0)));
 
-        // Deducts bytes from a disk's excess. Returns false if it has none left.
+        // Deducts bytes from the amount that should move off a disk. Returns false if nothing more should move off that disk.
         bool Spend(DiskId disk, long bytes)
         {
             lock (excess)

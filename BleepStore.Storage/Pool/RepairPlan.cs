@@ -6,11 +6,14 @@ namespace BleepStore.Storage.Pool;
 /// <param name="Excluded">The disks that must not receive the shard, including <paramref name="Source"/>.</param>
 internal sealed record Eviction(DiskId Source, HashSet<DiskId> Excluded);
 
-/// <summary>The shards that a repair can write now to bring a blob closer to its wanted placement.</summary>
+/// <summary>
+/// The shards that a repair can write now to bring a blob closer to its wanted placement. The arrays are indexed by slot, which is the position of a shard in
+/// the blob's locator.
+/// </summary>
 /// <param name="Code">The blob's code after the repair.</param>
 /// <param name="Existing">The slots that already hold shards of that code. There may be more or fewer slots than the code has.</param>
-/// <param name="Keepers">By slot, the disk whose shard stays.</param>
-/// <param name="Targets">By slot, the disk to write a shard to.</param>
+/// <param name="Keepers">For each slot, the disk that keeps its existing shard (the keeper), if any.</param>
+/// <param name="Targets">For each slot, the disk that receives a new shard (the target), if any.</param>
 internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existing, DiskId[] Keepers, IDisk?[] Targets)
 {
     public bool HasWrites => Targets.Any(disk => disk is not null);

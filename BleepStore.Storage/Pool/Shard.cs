@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// One shard on one disk. A disk stores a shard as an ordinary local blob, so its checksums cover <paramref name="Id"/> and with it the shard's
-/// position in the code.
+/// One shard on one disk. A disk stores a shard as an ordinary local blob, whose checksums cover <paramref name="Id"/>. The ID contains the shard's position in
+/// the code, so the checksums cover that position too.
 /// </summary>
 /// <param name="Id">The result of <see cref="IdOf"/>.</param>
 /// <param name="Locator">The position in a pack, or empty for a separate file.</param>

@@ -9,7 +9,7 @@ internal enum FrameState
     Intact,
     Corrupt,
 
-    /// <summary>The slot is missing, or its disk confirmed that it lacks the shard.</summary>
+    /// <summary>The blob's locator names no disk for the shard, or the named disk confirmed that it lacks the shard.</summary>
     Absent,
 
     /// <summary>The disk is unknown or failed to answer.</summary>
@@ -20,7 +20,7 @@ internal enum FrameState
 /// Fetches the frames of one shard, one at a time and in ascending order. It reads into its own buffer, so that the reader can move on while a fetch
 /// is pending.
 /// </summary>
-/// <param name="disk">The disk, or null if the slot is missing or the disk is unknown.</param>
+/// <param name="disk">The shard's disk, or null if the blob's locator names no disk or an unknown disk.</param>
 /// <param name="fetched">Signaled when a fetch ends.</param>
 internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk, Wakeup fetched, TimeProvider time) : IAsyncDisposable
 {
@@ -63,7 +63,7 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
     /// <summary>The buffer that holds the frame while its state is <see cref="FrameState.Intact"/>.</summary>
     public byte[] Frame => _frame!;
 
-    /// <summary>Returns the state of a stripe's frame. It is also pending while the fetch of an earlier frame is.</summary>
+    /// <summary>Returns the state of a stripe's frame. The frame also counts as pending while an earlier frame is still being fetched.</summary>
     public FrameState StateOf(long stripe)
     {
         var state = _state;

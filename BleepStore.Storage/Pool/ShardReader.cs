@@ -32,12 +32,12 @@ internal sealed class ShardReader : ReadOnlyStream
     private int StripeSize => _code.Data * Frames.Size;
 
     /// <summary>
-    /// Opens a range and loads its first stripe. Returns null if every slot is missing or its disk confirms that it lacks the shard. The stream throws the
-    /// same exceptions for later stripes.
+    /// Opens a range and loads its first stripe. Returns null if no shard exists: each slot (shard position) of the placement names either no disk or a disk
+    /// that confirms that it lacks the shard. For later stripes, the stream throws the same exceptions as this method.
     /// </summary>
     /// <param name="placement">The shards. If they are replicas, there may be any number of slots.</param>
     /// <param name="findDisk">Returns a disk, or null if it is unknown.</param>
-    /// <param name="onDamage">Called once with the index of each slot that turns out corrupt or absent and was not already suspect.</param>
+    /// <param name="onDamage">Called once with the index of each shard that turns out corrupt or absent, unless the placement already marks it so.</param>
     /// <exception cref="StorageUnavailableException">Too few shards are readable, and a disk is offline or unknown.</exception>
     /// <exception cref="BlobCorruptException">Too few shards are intact, although all disks answered.</exception>
     public static async ValueTask<Stream?> OpenAsync(

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Deletes shards on this node's disks that their blobs no longer need. A queued release is only a request: the shard is deleted after the
-/// current metadata has confirmed that it is surplus.
+/// Deletes shards on this node's disks that their blobs no longer need. A release is a queued request to delete one shard. The shard is deleted only after the
+/// current metadata has confirmed that no blob needs it.
 /// </summary>
 /// <param name="mayDelete">Returns false if the metadata may be outdated or belong to another copy of the store.</param>
 internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func<CancellationToken, ValueTask<bool>> mayDelete)

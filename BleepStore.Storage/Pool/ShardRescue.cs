@@ -40,7 +40,7 @@ internal sealed class ShardRescue(PoolContext pool)
         return rescued > 0;
     }
 
-    // An active disk that is offline is expected to return, so its shards count.
+    // Returns true if too few shards remain to read the blob. Shards on an offline disk count if the disk is active, because it is expected to return.
     private static bool IsStranded(PoolLayout layout, Placement placement)
         => placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.Map.Find(slot.Disk)?.State == DiskState.Active) < placement.DataShards;
 

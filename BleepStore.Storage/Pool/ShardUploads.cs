@@ -1,6 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Feeds the stripes of one blob to its targets, and drops targets that lag behind the others. Only the producer calls it.</summary>
+/// <summary>
+/// Feeds the stripes of one blob to its target disks, and drops targets that lag behind the others. Only the producer, which encodes the stripes, calls this
+/// class.
+/// </summary>
 /// <remarks>Lag is measured between targets on the same stripe, so time spent waiting for the client never counts.</remarks>
 internal sealed class ShardUploads : IAsyncDisposable
 {
@@ -66,7 +69,7 @@ internal sealed class ShardUploads : IAsyncDisposable
             upload.Goal = goal;
         }
 
-        // A target is dropped only while it holds up the write, so a check that fell due earlier is skipped.
+        // A target is dropped only while it holds up the write. A lag check that became due before this wait is therefore skipped.
         _isCheckDue = false;
         await using var registration = _progress.SignalOn(cancellationToken);
         while (Slowest() < goal)
@@ -141,7 +144,7 @@ internal sealed class ShardUploads : IAsyncDisposable
             return;
         }
 
-        // If the other targets were slow too, the cause is probably load, and the limit grows with it.
+        // If the other targets were slow too, the cause is probably load. The allowed lag therefore grows with the time that those targets took.
         var isSync = goal == ShardUpload.Stored;
         var othersTook = _time.GetElapsedTime(isSync ? _completedAt : _publishedAt[_ring.PlaceOf(goal - 1)], arrival);
         var limit = MaxLag + (2 * othersTook) + TimeSpan.FromSeconds(isSync ? _ring.Published / SyncBytesPerSecond : 0);

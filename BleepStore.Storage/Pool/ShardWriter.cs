@@ -6,7 +6,7 @@ namespace BleepStore.Storage.Pool;
 
 /// <summary>The result of writing a blob's shards.</summary>
 /// <param name="Length">The blob's length. If no target is left, only the number of bytes read until then.</param>
-/// <param name="Slots">One slot per target. It is missing if the target was null, failed or was dropped.</param>
+/// <param name="Slots">The location of each target's shard. An entry is <see cref="Slot.Missing"/> if the target was null, failed or was dropped.</param>
 /// <param name="Failures">The errors of the targets that failed or were dropped.</param>
 internal sealed record ShardWrite(long Length, ImmutableArray<Slot> Slots, ImmutableArray<Exception> Failures);
 
@@ -20,9 +20,11 @@ internal static class ShardWriter
     /// Streams shard i to <c>targets[i]</c>, skipping null targets. No shard is stored unless the source ends without an error, and the source's
     /// exception propagates. Disk failures are returned, not thrown. Reading stops early if no target is left.
     /// </summary>
-    /// <remarks>A target that is dropped or canceled during its final sync may still store its shard, which no slot then refers to.</remarks>
+    /// <remarks>A target that is dropped or canceled during its final sync may still store its shard. The result does not list that shard.</remarks>
     /// <param name="length">The blob's length, or null if unknown.</param>
-    /// <param name="isEnough">Says whether the marked targets suffice. A slow target is dropped only if the others do.</param>
+    /// <param name="isEnough">
+    /// Takes one flag per target and says whether the flagged targets suffice. A slow target is dropped only if the rest suffice.
+    /// </param>
     public static async ValueTask<ShardWrite> WriteAsync(
         BlobId blob, ErasureCode code, IReadOnlyList<IDisk?> targets, Stream content, long? length,
         bool isRepair, Func<IReadOnlyList<bool>, bool> isEnough, TimeProvider time, CancellationToken cancellationToken)
@@ -68,7 +70,7 @@ internal static class ShardWriter
             Encode(code, stripe, frameLength, read);
             if (read < wanted || total == length)
             {
-                // The source reports a digest mismatch from the read that finds its end, so that read must precede the last stripe.
+                // The source reports a digest mismatch only on the read that reaches its end. Do that read before the last stripe is passed to the disks.
                 if (length is not null && (read < wanted || await content.ReadAsync(new byte[1], cancellationToken) > 0))
                 {
                     throw new EndOfStreamException(string.Create(CultureInfo.InvariantCulture, $"The source does not have the declared length of {length} bytes."));

@@ -83,7 +83,9 @@ internal sealed class StripeFetcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the error for a fetch that failed. A disk that did not answer may hold an intact frame, so the blob is then not called corrupt.</summary>
+    /// <summary>
+    /// Returns the error for a fetch that failed. If a disk did not respond, the error does not report corruption, because that disk may hold an intact frame.
+    /// </summary>
     public IOException ToException(long stripe)
     {
         var detail = FormattableString.Invariant($"stripe {stripe} has {Count(FrameState.Intact)} readable shards and needs {_dataShards}");

@@ -28,7 +28,7 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         }
         catch (BlobCorruptException)
         {
-            // The locator is malformed, which reading the blob reports.
+            // The locator is malformed. A read of the blob reports that error.
             return (0, 0, true);
         }
     }

@@ -4,7 +4,10 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Maintenance.Ownership;
 
-/// <summary>Keeps a copy of <c>owner.json</c> on every online disk of a node. A disk that was offline has an old token, so the newest copy counts.</summary>
+/// <summary>
+/// Keeps a copy of <c>owner.json</c> on every online disk of a node. The copy on a disk that was offline has an old ownership token, so a read returns the
+/// newest copy.
+/// </summary>
 internal sealed class PoolOwnerFile(LocalDiskSet disks) : IOwnerFile
 {
     public async ValueTask<byte[]?> ReadAsync(CancellationToken cancellationToken)

@@ -130,8 +130,8 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 
         try
         {
-            // A query of a shared database can miss a version that keeps changing between current and noncurrent. Callers delete shards if
-            // the blob is not in use, so a command confirms the result.
+            // In a shared database, a query can miss a version that keeps changing between current and noncurrent. Callers delete the shards of a blob that is
+            // not in use, so this method confirms the query's result with a command, which is isolated from concurrent changes.
             return metadata.IsShared ? await metadata.ExecuteAsync(new FindBlobSegment { Time = time.GetUtcNow(), Owner = owner }, cancellationToken) : null;
         }
         catch (MetadataUnavailableException e) when (e.IsReadOnly)

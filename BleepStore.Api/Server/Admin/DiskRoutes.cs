@@ -75,7 +75,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         var name = (await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk;
         var disks = (await reporter.ReadAsync(cancellationToken)).Disks;
 
-        // Nodes often use the same paths, and only this node's disk can be meant.
+        // Nodes often use the same paths. This request can change only a disk of this node, so a local path takes precedence.
         var local = Array.FindAll(disks, disk => disk.Node == LocalNode && disk.Path == Path.TrimEndingDirectorySeparator(name));
         var old = Resolve(local.Length > 0 ? local : disks, name);
         if (old.Node != LocalNode)

@@ -52,7 +52,10 @@ internal sealed class DiskLocations(BleepStoreOptions options)
         return false;
     }
 
-    /// <summary>Returns the directories to treat as configured. Without <c>storage.disks</c>, that is the single directory, unless the node uses others instead.</summary>
+    /// <summary>
+    /// Returns the directories to treat as configured. If <c>storage.disks</c> is not set, returns <see cref="SingleDirectory"/>, or nothing if the node uses
+    /// other directories instead.
+    /// </summary>
     public ImmutableArray<string> FindConfigured(ImmutableArray<KnownDisk> remembered, ImmutableHashSet<DiskId> drained)
     {
         if (!options.Storage.Disks.IsEmpty)

@@ -22,7 +22,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
 
     public LocalDiskSet Disks => disks;
 
-    /// <summary>The first of the directories, which does not depend on their order in the configuration.</summary>
+    /// <summary>The path that sorts first, so that the name does not depend on the order of the directories in the configuration.</summary>
     public override string Name => disks.RealPaths.Min(StringComparer.Ordinal)!;
 
     public override string? StoreId => HighestBoot == 0 ? null : storeId;

@@ -194,7 +194,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 options.Metadata with { SqlitePath = RestoredFile, LocalRoot = _workspace }, environment with { MetadataReserveBytes = 0 }, isReadOnly: false, cancellationToken);
             await metadata.VerifyAsync(cancellationToken);
 
-            // Blobs that were written after the snapshot look like the remains of a crash. They are kept if their boot counts as swept.
+            // Blobs that were written after the snapshot look like the remains of a crash. Marking each boot (server start) as swept, that is, already cleaned
+            // up, keeps the server from removing these blobs.
             foreach (var boot in (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);

@@ -14,7 +14,7 @@ namespace BleepStore.Api.Server.Disks.Snapshots;
 
 /// <summary>The latest snapshot that this process has written.</summary>
 /// <param name="CurrentAt">The latest time at which the snapshot was known to contain all changes.</param>
-/// <param name="Drained">The disks that were drained before the snapshot began, and that it therefore does not need.</param>
+/// <param name="Drained">The disks that were drained before the snapshot began. The snapshot needs no shard on these disks.</param>
 internal sealed record SavedSnapshot(SnapshotInfo Info, long Bytes, ImmutableArray<DiskId> Disks, ImmutableArray<DiskId> Drained, DateTimeOffset CurrentAt);
 
 /// <summary>
@@ -33,7 +33,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(1);
 
-    // A moved shard is stamped with the time shortly before the move is committed.
+    // The time that is recorded for a shard's move is slightly earlier than the commit of that move. This margin covers the difference.
     private static readonly TimeSpan CommitMargin = TimeSpan.FromSeconds(10);
 
     private readonly OpenedStore _store;
@@ -210,7 +210,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         RequireStagingSpace();
         if (_pool.Context.ReleaseCutoff == DateTimeOffset.MaxValue)
         {
-            // Nothing has been kept since the pool was too full. The new snapshot needs its data from the start.
+            // The pool was too full for a snapshot, so deleted data is not being kept. Keep it again before the new snapshot starts to depend on it.
             Hold(_store.Metadata.PublishedSequence, now - CommitMargin);
         }
 
@@ -219,7 +219,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         var staging = _time.GetElapsedTime(started);
         var disks = await _distributor.WriteAsync(staged, status, _latest?.Disks ?? [], cancellationToken);
 
-        // A disk that hung says nothing about the cost of the next snapshot.
+        // Cap the duration, because time spent waiting for a hung disk does not predict the cost of the next snapshot.
         Volatile.Write(ref _durationTicks, Math.Min(_time.GetElapsedTime(started).Ticks, 10 * staging.Ticks));
         Log.Saved(_logger, _latest is null || _error is not null ? LogLevel.Information : LogLevel.Debug, staged.Bytes, disks.Length);
         _latest = new SavedSnapshot(staged.Info, staged.Bytes, disks, [.. status.Disks.Where(disk => disk.State == DiskState.Drained).Select(disk => disk.Id)], now);

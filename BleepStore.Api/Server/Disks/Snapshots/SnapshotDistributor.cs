@@ -18,7 +18,10 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
     /// <summary>Returns the disks that can receive a snapshot.</summary>
     public static List<DiskReport> FindUsable(PoolStatus status) => [.. status.Disks.Where(disk => disk is { State: DiskState.Active, Status.IsOnline: true })];
 
-    /// <summary>Returns the number of copies that survives the loss of as many disks as object data does, or as many copies as there are usable disks.</summary>
+    /// <summary>
+    /// Returns the number of snapshot copies to write. The copies should survive as many lost disks as object data does, but their number is limited by the
+    /// usable disks.
+    /// </summary>
     public static int CountWanted(PoolStatus status) => Math.Clamp(FindUsable(status).Count, 1, status.Code.Parity + 1);
 
     /// <summary>Returns the disks that hold the new snapshot. Older snapshots are deleted only after it is durable.</summary>
@@ -64,7 +67,9 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
     }
 
     /// <summary>Runs blocking calls to a disk. Returns the error, or null on success.</summary>
-    /// <param name="work">Calls its argument after each step. That call throws once the work has been given up.</param>
+    /// <param name="work">
+    /// The calls to run. It receives a progress callback and calls it after each step. The callback throws once the work is given up.
+    /// </param>
     public async Task<Exception?> TryRunAsync(DiskReport disk, Action<Action> work, CancellationToken cancellationToken)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -109,7 +114,7 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
 
     private static void Write(StagedSnapshot snapshot, DiskReport disk, Action onProgress)
     {
-        // The new snapshot replaces the old one, so it needs the reserve only briefly.
+        // The new snapshot replaces the old one, so the old one's space counts as free. The disk's reserved space is used only while both exist.
         var folder = new SnapshotFolder(disk.Status.Path);
         if (snapshot.Bytes - folder.MeasureBytes() > Math.Max(0, disk.Status.AvailableBytes))
         {

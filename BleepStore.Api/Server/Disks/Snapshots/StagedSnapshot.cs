@@ -15,7 +15,7 @@ namespace BleepStore.Api.Server.Disks.Snapshots;
 /// </summary>
 internal sealed class StagedSnapshot : IDisposable
 {
-    /// <summary>The name of the root key file in a snapshot. The keys of a rotation have the same suffixes as next to the original.</summary>
+    /// <summary>The name of the root key file in a snapshot. The extra key files of a key rotation keep their original suffixes.</summary>
     public const string KeyFile = "root.key";
 
     private readonly string _path;
@@ -47,12 +47,12 @@ internal sealed class StagedSnapshot : IDisposable
         {
             while (true)
             {
-                // The copy is at least as new as this snapshot. While the snapshot is open, WAL checkpoints do not wait for readers.
+                // The copy is at least as new as the read snapshot that is opened here. While that snapshot is open, WAL checkpoints do not wait for readers.
                 await using var before = await store.Metadata.OpenSnapshotAsync(cancellationToken);
                 var (keyId, keys) = (store.RootKey.Id, ReadKeys(keyPath));
                 files[FileNameOf(options.Engine)] = await Task.Run(() => Copy(options.Engine, database, path, cancellationToken), cancellationToken);
 
-                // A rotation that began during the copy may have encrypted some of its rows with a key that was not read.
+                // If a key rotation began during the copy, some copied rows may be encrypted with a key that was not read above. The loop then copies again.
                 if (keyId == store.RootKey.Id)
                 {
                     foreach (var (name, content) in keys)
