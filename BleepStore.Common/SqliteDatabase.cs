@@ -30,6 +30,9 @@ internal sealed class SqliteDatabase : IDisposable
     public static SqliteDatabase Open(string path, TimeSpan busyTimeout)
         => Open(path, path, raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE, busyTimeout);
 
+    /// <summary>Opens a database for reading and writing, and fails if the file is missing instead of creating an empty one.</summary>
+    public static SqliteDatabase OpenExisting(string path, TimeSpan busyTimeout) => Open(path, path, raw.SQLITE_OPEN_READWRITE, busyTimeout);
+
     /// <summary>Opens a connection without modifying any file. The caller must hold a lock that excludes writers.</summary>
     public static SqliteDatabase OpenReadOnly(string path, TimeSpan busyTimeout)
     {

@@ -28,6 +28,10 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
 
     public bool HasAtomicReads => inner.HasAtomicReads;
 
+    public int ConcurrentReads => inner.ConcurrentReads;
+
+    public bool PrefersFullBatches => inner.PrefersFullBatches;
+
     public IRowReader? LocalReplica => inner.LocalReplica;
 
     private IRowStore Store => Volatile.Read(ref _failure) is { } failure ? throw new RowStoreException(RowStoreFault.Rejected, failure + ".") : inner;

@@ -109,7 +109,7 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
         }
 
 #pragma warning disable CA2000 // The queries own the connection, and Return or Dispose dispose of it.
-        var database = isReadOnly ? SqliteDatabase.OpenReadOnly(path, BusyTimeout) : SqliteDatabase.Open(path, BusyTimeout);
+        var database = isReadOnly ? SqliteDatabase.OpenReadOnly(path, BusyTimeout) : SqliteDatabase.OpenExisting(path, BusyTimeout);
 #pragma warning restore CA2000
         try
         {

@@ -17,7 +17,7 @@ internal sealed class DiskHealth
     private readonly CancellationTokenSource _failed = new();
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // The probe count at the start of each running call, oldest first. Unlike a clock, the count stands still while the process is suspended.
+    // For each running call, the value of _probes when the call started. The oldest call is first. Unlike a clock, the count stands still while the process is suspended.
     private readonly LinkedList<long> _calls = new();
     private long _probes;
     private int _writeErrors;
@@ -53,7 +53,7 @@ internal sealed class DiskHealth
         }
     }
 
-    /// <summary>Counts a probe. Returns the number of probes for which the oldest call has been running.</summary>
+    /// <summary>Counts a probe. Returns the age of the oldest running call in probe intervals.</summary>
     public long CountProbe()
     {
         lock (_lock)

@@ -11,6 +11,7 @@ internal sealed class PoolAdministration(PoolContext pool)
         if (Require(layout.Map, disk).IsMember)
         {
             RequireRedundancy(layout.Map, disk);
+            RequireOnlineDisks(layout, disk);
             await RequireSpaceAsync(layout, disk, cancellationToken);
             await pool.UpdateAsync(map => RequireRedundancy(map, disk).NextEpoch(), cancellationToken);
         }
@@ -72,6 +73,17 @@ internal sealed class PoolAdministration(PoolContext pool)
         return after.Code.Parity < before.Code.Parity || (before.Code == before.Configured && after.Code != before.Code)
             ? throw new PoolChangeException($"Without disk {entry}, there are too few disks for the code {before.Code}. Add a disk first, or set storage.code to {after.Code}.")
             : drained;
+    }
+
+    // A draining disk receives no new shards, so a drain during an outage could leave too few disks for writes.
+    private static void RequireOnlineDisks(PoolLayout layout, DiskId disk)
+    {
+        var replicas = layout.Code.Replicas;
+        if (layout.IsOnline(disk) && layout.ChooseTargets(replicas, [], shardLength: long.MinValue, seed: 0, [disk]).Count(target => target is not null) < replicas.Width
+            && layout.Map.Disks.FirstOrDefault(entry => entry.IsMember && !layout.IsOnline(entry.Id)) is { } offline)
+        {
+            throw new PoolChangeException($"Without disk {layout.Map.Find(disk)}, there are too few disks online. Bring back or replace disk {offline} first.");
+        }
     }
 
     private static async ValueTask RequireSpaceAsync(PoolLayout layout, DiskId id, CancellationToken cancellationToken)

@@ -30,6 +30,19 @@ public sealed class ReadinessTests
     }
 
     [Fact]
+    public async Task A_new_database_connection_does_not_create_a_missing_metadata_file()
+    {
+        await using var server = await TestServer.StartAsync(options => options.IsDurable = true);
+        var path = Path.Join(server.DataDirectory, "metadata.db");
+        File.Move(path, path + ".moved");
+
+        await Should.ThrowAsync<IOException>(async () => await server.Services.GetRequiredService<BleepStore.Metadata.IMetadataStore>().OpenSnapshotAsync(Token));
+
+        File.Exists(path).ShouldBeFalse();
+        File.Move(path + ".moved", path);
+    }
+
+    [Fact]
     public async Task A_degraded_condition_is_reported_but_the_server_stays_ready()
     {
         await using var server = await TestServer.StartAsync(options => options.ConfigureServices = services => services.AddSingleton<IHealthCondition>(new Problem()));

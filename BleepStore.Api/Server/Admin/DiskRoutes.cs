@@ -2,6 +2,7 @@ using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Disks;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Wire.Protocol;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Admin;
@@ -83,9 +84,19 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
             return AdminResponse.Conflict($"{old.Location} is on another node. Send this request to the admin API of node {old.Node}.");
         }
 
+        if (IsUnmounted(old))
+        {
+            return AdminResponse.Conflict($"{old.Path} is on the root file system, but the old disk was on another one. Mount the new drive first. "
+                + "To use the root file system, add another directory and drain the old disk.");
+        }
+
         var added = await store.Disks!.ReplaceAsync(old.Path, cancellationToken);
         return AdminResponse.Ok(await FindAsync(added.Id.ToString(), cancellationToken));
     }
+
+    private bool IsUnmounted(DiskView disk)
+        => !disk.Online && DiskId.TryParse(disk.Id, out var id) && store.Pool!.Context.Layout.Map.Find(id) is { Device.Length: > 0 } entry
+            && DiskDevice.Of("/") is var root && entry.Device != root && DiskDevice.Of(CanonicalPath.Of(disk.Path)) == root;
 
     private async ValueTask<AdminResponse> SetStateAsync(AdminRequest request, Func<DiskId, CancellationToken, ValueTask> change, CancellationToken cancellationToken)
     {

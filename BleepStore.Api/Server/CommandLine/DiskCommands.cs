@@ -104,7 +104,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
             return await PrintAsync(parsed, disk, $"{describe(disk)} Follow the repair with 'bleepstore disk list'.");
         }
 
-        await WaitAsync(client, timeout, view => view.Repair is { IsCounting: false, Queued.Blobs: 0 }, cancellationToken);
+        await WaitAsync(client, timeout, view => view.Repair is { IsCounting: false, Queued.Blobs: 0 } && !Array.Exists(view.Disks, other => other is { State: "draining", Online: false }), cancellationToken);
         return await PrintAsync(parsed, disk, $"{describe(disk)} The repair is complete.");
     }
 

@@ -29,7 +29,7 @@ internal static class RedundancyText
             sentences.Add($"It {Survives(survives.Zones, "zone")}.");
         }
 
-        if (members.Count(disk => disk is { State: DiskState.Active, Status.IsOnline: false }) is > 0 and var offline)
+        if (members.Count(disk => !disk.Status.IsOnline && (disk.State == DiskState.Active || status.IsSurveying || status.Queued.Blobs > 0)) is > 0 and var offline)
         {
             sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline and must be counted as lost.");
         }

@@ -35,6 +35,16 @@ public sealed class PoolChangeTests : PoolTest
     }
 
     [Fact]
+    public async Task A_drain_is_rejected_if_it_would_leave_too_few_disks_online()
+    {
+        await StartAsync("....");
+        SetOnline(Disks[3], isOnline: false);
+
+        (await Should.ThrowAsync<PoolChangeException>(async () => await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation))).Message.ShouldContain("too few disks online");
+        await Pool.Admin.DrainAsync(Disks[3].Id, Cancellation);
+    }
+
+    [Fact]
     public async Task A_drain_is_rejected_if_the_other_disks_lack_space()
     {
         await StartAsync("....", "1+2");
