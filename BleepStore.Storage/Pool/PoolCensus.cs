@@ -25,11 +25,13 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Unreadable = Sum(queued.Unreadable, offline?.Unreadable),
                 Lost = queued.Lost,
                 Queued = queued.All,
-                IsSurveying = _queued is null || !layout.Map.IsSurveyed || (isOutage && offline is null),
+                IsSurveying = queued.SurveyedEpoch != layout.Map.Epoch || (isOutage && offline is null),
                 RepairedShards = repairer.ShardsWritten,
                 Nodes = _nodes?.Describe(layout) ?? [],
             };
-            return status with { Problems = [.. FindProblems(layout, status)] };
+            var isConverting = (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0 && layout.Map.Disks.Any(entry => entry.HasLegacyBlobs);
+            var problems = FindProblems(layout, status);
+            return status with { Problems = [.. isConverting ? problems.Append("The redundancy of the existing objects is still being checked.") : problems] };
 
             bool IsListed(DiskEntry entry) => entry.State != DiskState.Drained || layout.IsOnline(entry.Id);
 
@@ -44,7 +46,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
 
     public async ValueTask CountQueueAsync(CancellationToken cancellationToken)
     {
-        var (layout, counts) = (pool.Layout, new Counts());
+        var layout = pool.Layout;
+        var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch };
         var nodes = new NodeCensus(layout);
         await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
         {
@@ -123,6 +126,9 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
 
     private sealed record Counts(BlobTally All = default, BlobTally UnderReplicated = default, BlobTally Unreadable = default, BlobTally Lost = default)
     {
+        /// <summary>The <see cref="PoolMap.SurveyedEpoch"/> when the count began. The count is complete only for that epoch.</summary>
+        public long SurveyedEpoch { get; init; }
+
         public Counts Add(PoolLayout layout, StoredBlob blob)
         {
             var placement = layout.PlacementOf(blob);
@@ -131,11 +137,13 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             // A shard that is marked as possibly damaged (suspect) cannot be verified while its disk is offline, so it may still be intact.
             var recoverable = placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.MayBeReadable(slot.Disk));
             var parity = layout.Accepts(placement.Code, blob.Length) ? placement.Code.Parity : layout.Code.Parity;
-            return new Counts(
-                All.Add(blob.Length),
-                margin < parity ? UnderReplicated.Add(blob.Length) : UnderReplicated,
-                margin < 0 ? Unreadable.Add(blob.Length) : Unreadable,
-                recoverable < placement.DataShards ? Lost.Add(blob.Length) : Lost);
+            return this with
+            {
+                All = All.Add(blob.Length),
+                UnderReplicated = margin < parity ? UnderReplicated.Add(blob.Length) : UnderReplicated,
+                Unreadable = margin < 0 ? Unreadable.Add(blob.Length) : Unreadable,
+                Lost = recoverable < placement.DataShards ? Lost.Add(blob.Length) : Lost,
+            };
         }
     }
 }

@@ -243,6 +243,7 @@ public sealed class PoolRepairTests : PoolTest
 
         await StartAsync("", hasLegacyBlobs: true);
         await ShouldReadAllAsync();
+        Pool.Status.Problems.ShouldBe(["The redundancy of the existing objects is still being checked."]);
 
         (await SettleAsync()).RepairedShards.ShouldBe(3);
         await ShouldBeFullyRedundantAsync("1+2");
