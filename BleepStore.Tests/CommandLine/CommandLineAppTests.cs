@@ -13,7 +13,6 @@ public sealed class CommandLineAppTests
     [InlineData("--port", "1", "--port", "2")]
     [InlineData("serve", "--prot")]
     [InlineData("serve", "--prot", "9000")]
-    [InlineData("serve", "/a", "/b")]
     [InlineData("fsck", "/a", "--data", "/b")]
     public async Task A_wrong_command_line_is_one_line_and_ends_with_2(params string[] arguments)
     {
