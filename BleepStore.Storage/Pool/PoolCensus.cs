@@ -29,7 +29,10 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 RepairedShards = repairer.ShardsWritten,
                 Nodes = _nodes?.Describe(layout) ?? [],
             };
-            var isConverting = (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0 && layout.Map.Disks.Any(entry => entry.HasLegacyBlobs);
+
+            // A cluster reports this state in its own status.
+            var isConverting = layout.Nodes is [""] && (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0
+                && layout.Map.Disks.Any(entry => entry.HasLegacyBlobs);
             var problems = FindProblems(layout, status);
             return status with { Problems = [.. isConverting ? problems.Append("The redundancy of the existing objects is still being checked.") : problems] };
 

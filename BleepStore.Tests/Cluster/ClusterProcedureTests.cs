@@ -130,7 +130,7 @@ public sealed class ClusterProcedureTests : IAsyncDisposable
         const string warning = "warning: The configuration of node n0 names no other node";
         await Node.StartAsync();
 
-        (await Node.RunSuccessfullyAsync("cluster", "status", "--check")).ShouldNotContain(warning);
+        (await Node.RunSuccessfullyAsync("cluster", "status", "--wait", "--timeout", "60s")).ShouldNotContain(warning);
         (await Node.RunSuccessfullyAsync("cluster", "add", $"127.0.0.1:{TestPorts.Allocate(3)}")).ShouldContain(warning);
         (await Node.RunSuccessfullyAsync("cluster", "status")).ShouldContain(warning);
     }

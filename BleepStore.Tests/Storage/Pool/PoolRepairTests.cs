@@ -243,11 +243,21 @@ public sealed class PoolRepairTests : PoolTest
 
         await StartAsync("", hasLegacyBlobs: true);
         await ShouldReadAllAsync();
-        Pool.Status.Problems.ShouldBe(["The redundancy of the existing objects is still being checked."]);
+        Pool.Status.IsSurveying.ShouldBeTrue();
 
         (await SettleAsync()).RepairedShards.ShouldBe(3);
         await ShouldBeFullyRedundantAsync("1+2");
         (await Store.ListBackendsAsync(Cancellation)).ShouldBe(["pool"]);
+    }
+
+    [Fact]
+    public async Task A_directory_that_gains_disks_is_degraded_until_its_blobs_have_been_checked()
+    {
+        AddDisk(change: status => status with { HasLegacyBlobs = true });
+        await StartAsync("..", hasLegacyBlobs: true);
+
+        Pool.Status.Problems.ShouldBe(["The redundancy of the existing objects is still being checked."]);
+        (await SettleAsync()).Problems.ShouldBeEmpty();
     }
 
     [Fact]
