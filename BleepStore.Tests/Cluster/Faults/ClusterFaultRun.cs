@@ -15,9 +15,7 @@ namespace BleepStore.Tests.Cluster.Faults;
 /// <param name="pause">The delay after each client request, which limits the load.</param>
 #pragma warning disable CA1001 // The run disposes the pool when it ends.
 internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
-#pragma warning restore CA1001
 {
-    /// <summary>The word that the test program is told to be one.</summary>
     public const string Word = "cluster-faults";
 
     private const int Machines = 3;
