@@ -30,8 +30,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Nodes = _nodes?.Describe(layout) ?? [],
             };
 
-            // A cluster reports this state in its own status.
-            var isConverting = layout.Nodes is [""] && (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0
+            // A cluster reports this state in its own status, and a single disk has no redundancy to check.
+            var isConverting = layout is { Nodes: [""], Code.Parity: > 0 } && (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0
                 && layout.Map.Disks.Any(entry => entry.HasLegacyBlobs);
             var problems = FindProblems(layout, status);
             return status with { Problems = [.. isConverting ? problems.Append("The redundancy of the existing objects is still being checked.") : problems] };
