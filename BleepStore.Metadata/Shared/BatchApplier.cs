@@ -15,10 +15,12 @@ internal sealed class AppliedBatch
     /// <summary>The guard rows (optimistic locks) that the applied commands use.</summary>
     public HashSet<RowKey> Guards { get; } = [];
 
-    /// <summary>The guards that deferred commands are waiting for because other processes also use them.</summary>
+    /// <summary>The guards that other processes also use, and for which deferred commands are therefore waiting.</summary>
     public HashSet<RowKey> WantedGuards { get; } = [];
 
-    /// <summary>The buckets that must be closed to other writers before the deferred commands can run.</summary>
+    /// <summary>
+    /// The buckets that must be closed to other writers (see <see cref="BucketCloser"/>) before the deferred commands can run.
+    /// </summary>
     public HashSet<long> WantedBuckets { get; } = [];
 
     /// <summary>True if a command was left for a later batch because it must wait for another process.</summary>
@@ -26,9 +28,9 @@ internal sealed class AppliedBatch
 }
 
 /// <summary>
-/// Applies a batch of commands in memory. Each pass treats rows that are not loaded yet as absent, and afterward loads all such rows that
-/// the commands looked up. If any of those rows exists, the pass is undone and repeated. The number of database round trips therefore
-/// depends on the longest chain of dependent reads, not on the number of commands.
+/// Applies a batch of commands in memory. A pass runs the commands and treats any row that is not loaded yet as absent. After the pass, the
+/// applier loads the rows that the commands looked up but did not find in memory. If any of those rows exists, the pass is undone and
+/// repeated. The number of database round trips therefore depends on the longest chain of dependent reads, not on the number of commands.
 /// </summary>
 internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer rows, CommandScope scope, SharedTransaction transaction, GuardArbiter arbiter, BucketCloser closer)
 {

@@ -1,15 +1,15 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Closes buckets to other writing processes while this process changes their settings. This is necessary because object commands read
-/// bucket settings without a lock. The process first adds a mark (a <see cref="Closure"/>) to the control row. It then runs a barrier,
-/// which waits until the other processes have no earlier commits in flight. Finally, it commits the change and removes the mark in one
-/// transaction. Not thread-safe.
+/// Closes buckets while this process changes their settings. Other processes cannot write to a closed bucket. Closing is necessary because
+/// object commands read bucket settings without a lock. The process first adds a mark (a <see cref="Closure"/>) to the
+/// <see cref="ControlRow"/>. It then runs a barrier, which waits until the other processes have no earlier commits in flight. Finally, it
+/// commits the change and removes the mark in one transaction. Not thread-safe.
 /// </summary>
 internal sealed class BucketCloser(LaneView view, TimeProvider timers)
 {
-    // A barrier can force every other process to repeat a batch. Pause for this multiple of the last barrier's duration before closing a
-    // bucket again, so that frequent bucket changes do not starve other writers.
+    // A barrier can force every other process to repeat a batch. Frequent bucket changes could therefore starve other writers. To prevent
+    // that, pause before closing a bucket again. The pause is this multiple of the last barrier's duration.
     private const int PauseFactor = 4;
 
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(5);

@@ -7,9 +7,9 @@ namespace BleepStore.Metadata.Shared;
 /// therefore visible on every server. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The delay is measured from the latest change to any cached row, whichever server made it.
-/// Creating a bucket usually needs no delay, because servers do not cache the absence of a row.
-/// The exception is when a bucket was just deleted, because a server may still have cached that bucket under the same name.
+/// The delay is measured from the latest change to any cached row, whichever server made it. Creating a bucket usually needs no delay,
+/// because servers do not cache the absence of a row. The exception is a bucket that is created just after a deletion, because a server may
+/// still have the deleted bucket cached under the same name.
 /// </remarks>
 internal sealed class CacheBarrier(long writerId, TimeSpan cacheTtl, TimeProvider time)
 {

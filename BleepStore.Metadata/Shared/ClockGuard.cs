@@ -3,9 +3,9 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Keeps one wrong clock from deleting data early. When this server and the reference clock (the database's or the cluster's) disagree,
-/// whichever time keeps the data longer is used. The last reading of the reference clock is advanced with the monotonic clock, so a jump in
-/// this server's time is detected without a database request.
+/// Prevents a single wrong clock from causing data to be deleted early. It compares this server's clock with a reference clock (the
+/// database's or the cluster's). If the two disagree, it uses the time that keeps the data longer. Between readings, it estimates the
+/// reference time from the monotonic clock, so it detects a jump in this server's time without a database request.
 /// </summary>
 internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, TimeSpan retryTimeout)
 {

@@ -1,9 +1,9 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Collects what isolates the current command from other processes: the guard rows (optimistic locks) that it uses and the buckets that it
-/// needs exclusively. <see cref="SharedTransaction"/> reports every access here, so commands need not declare their keys. Nothing is
-/// collected while this process is the only writer.
+/// Collects the locks that isolate the current command from other processes. These are the guard rows (optimistic locks) that the command
+/// uses, and the buckets to which it needs exclusive access. <see cref="SharedTransaction"/> reports every access here, so commands need
+/// not declare their keys. Nothing is collected while this process is the only writer.
 /// </summary>
 internal sealed class CommandScope(LaneView view, RowLoader loader)
 {
@@ -15,10 +15,14 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
     /// <summary>The guards that cover what the command read or wrote.</summary>
     public IReadOnlySet<RowKey> Guards => _guards;
 
-    /// <summary>The buckets that must be closed to other processes before the command can change anything.</summary>
+    /// <summary>
+    /// The buckets that must be closed to other processes (see <see cref="BucketCloser"/>) before the command can change anything.
+    /// </summary>
     public IReadOnlySet<long> ExclusiveBuckets => _exclusive;
 
-    /// <summary>True if the command must wait because another process has closed a bucket that it uses, or the whole store.</summary>
+    /// <summary>
+    /// True if the command must wait because another process has closed the whole store, or a bucket that the command uses.
+    /// </summary>
     public bool IsBlocked { get; private set; }
 
     public void Begin()

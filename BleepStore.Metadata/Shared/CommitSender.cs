@@ -6,7 +6,9 @@ namespace BleepStore.Metadata.Shared;
 /// </summary>
 internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinator lanes, TimeProvider timers)
 {
-    /// <summary>Returns false only if the commit has not been applied and never will be.</summary>
+    /// <summary>
+    /// Sends the commit and returns true if it was applied. False guarantees that the commit has not been applied and never will be.
+    /// </summary>
     /// <param name="batch">The <see cref="LaneRow.Batch"/> that the commit writes.</param>
     /// <exception cref="MetadataUnavailableException">The outcome is unknown.</exception>
     /// <exception cref="IOException">The database did not apply the commit.</exception>
@@ -31,7 +33,8 @@ internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinat
         }
     }
 
-    // Never report a definite failure without proof, because the caller would then delete blobs that the commit may reference.
+    // Report a definite failure only with proof. After a definite failure, the caller deletes the commit's blobs, which would lose data if
+    // the commit had in fact been applied.
     private async ValueTask<bool> WasCommittedAsync(long batch, CancellationToken cancellationToken)
     {
         while (true)

@@ -26,8 +26,9 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     private long? _contendedAt;
 
     /// <summary>
-    /// True if the next commit should only publish a reservation, without any commands. Other processes rewrite a lane row when they cannot
-    /// wait for its next commit, which cancels the commit in flight. Without a reservation, a slow batch could be canceled every time.
+    /// True if the next commit should only publish a reservation, without any commands. Another process that cannot wait for this process's
+    /// next commit rewrites this process's lane row. That rewrite cancels the commit in flight. Without a reservation, a slow batch could
+    /// be canceled every time.
     /// </summary>
     public bool MustAnnounce => _conflicts > ConflictsBeforeReserving && view.Own.Value.Reservation is null;
 
@@ -94,8 +95,9 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
         => _conflicts >= ConflictsBeforeReserving && _expected.TryGetValue(guard, out var expected) && !RowCommitBuilder.AreEqual(expected, loader.FindGuard(guard));
 
     // Returns true if another process has reserved the guard and its lease has not expired. The lease starts when that reservation becomes
-    // first in line for the guard, so a stopped process delays the others only once. If this process has closed a bucket, it ignores
-    // reservations of the control row. The processes that made those reservations are waiting for this process to reopen the bucket.
+    // first in line for the guard. If the reserving process has stopped, it therefore delays other processes for only one lease. If this
+    // process has closed a bucket to other writers (see BucketCloser), it ignores reservations of the control row. The processes that made
+    // those reservations are waiting for this process to reopen the bucket.
     private bool IsReserved(RowKey guard)
         => !(guard.Equals(Guards.Control) && view.Control.Value.FindClosure(view.Owner) is not null)
             && _ahead.Exists(peer => peer.Reservation.Guards.Contains(guard) && _waiting.Observe(peer.Lane, peer.Reservation.Ticket) < peer.Reservation.Lease);

@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Creates the head row, which holds a store's ID and format, or migrates it from format 1. The migration is a single conditional write, so
-/// a crash cannot leave it half done. The write also locks out servers of earlier releases: their commits are conditional on the old head,
-/// and they cannot open the new one.
+/// Creates the head row, or migrates it from format 1. The head row holds a store's ID and format. The migration is a single conditional
+/// write, so a crash cannot leave it half done. The write also locks out servers of earlier releases: their commits are conditional on the
+/// old head, and they cannot open the new one.
 /// </summary>
 internal static class HeadMigration
 {

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>A clock that is independent of this server's: the database's clock, or the time that a majority of a cluster has reached.</summary>
+/// <summary>
+/// A time source that is independent of this server's clock. It is either the database's clock or, in a cluster, the latest time that the
+/// clocks of a majority of the nodes have reached.
+/// </summary>
 internal interface IReferenceClock
 {
     /// <summary>Reads the time, which may be rounded down. Returns null if the database does not report it.</summary>

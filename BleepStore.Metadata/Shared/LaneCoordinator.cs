@@ -94,8 +94,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
     /// <summary>
     /// Waits until every commit that other processes prepared before this call has either succeeded or can no longer succeed. Returns the
-    /// state after the barrier. Use this method to make a change to the control row take effect in all processes: any commit that succeeds
-    /// after the barrier has seen the change, because every batch reads that row.
+    /// state after the barrier. Call this method after changing the <see cref="ControlRow"/>, to make the change take effect in all
+    /// processes. Every batch reads that row, so any commit that succeeds after the barrier has seen the change.
     /// </summary>
     public async ValueTask<StoreState> BarrierAsync(long self, CancellationToken cancellationToken)
     {
@@ -131,8 +131,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     private async ValueTask<bool> RewriteIdleAsync(
         StoreState state, Func<LaneMember, bool> select, long sequence, TimeSpan idleTime, TimeSpan roundTrip, CancellationToken cancellationToken)
     {
-        // A process with a reservation has already failed to commit several times. Give it the reservation's full lease before rewriting
-        // its lane.
+        // A process publishes a reservation (see GuardArbiter) after it has failed to commit several times. Wait for the reservation's full
+        // lease before rewriting that process's lane.
         var lanes = state.Control.Value.Members.Where(select).Select(member => (Number: member.Lane, Row: state.Lanes[member.Lane])).ToList();
         var idle = lanes.FindAll(lane => _unchanged.Observe(lane.Number, lane.Row.Value.Version) >= Max(idleTime, LeaseOf(lane.Row.Value)));
         if (idle.Count > 0)

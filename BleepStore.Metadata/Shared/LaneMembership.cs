@@ -18,8 +18,8 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
 
     /// <summary>
     /// Takes the lowest free lane, and then waits until other processes have no earlier commits in flight. From then on, every process
-    /// knows that it is not the only writer and uses optimistic locks. The view is also refreshed, so this process's sequence numbers start
-    /// above any that the others already consider complete.
+    /// knows that it is not the only writer and uses optimistic locks. This method also refreshes the <see cref="LaneView"/>. This
+    /// process's sequence numbers therefore start above every number that other processes already treat as committed.
     /// </summary>
     public async ValueTask JoinAsync(CancellationToken cancellationToken)
     {
@@ -65,7 +65,7 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
 
     private RowCommit CreateJoin(StoreState state)
     {
-        // No other process can use an exclusive store, so any listed member has already exited.
+        // No other process can use an exclusive store, so any process that is still listed as a writer has already exited.
         var control = store.IsExclusive ? state.Control.Value with { Members = [], Closures = [], Copier = null } : state.Control.Value;
         var number = Enumerable.Range(0, control.LaneCount + 1).First(lane => !control.Members.Any(member => member.Lane == lane));
         if (number == LaneRow.MaxLanes)

@@ -9,9 +9,9 @@ namespace BleepStore.Metadata.Shared;
 internal sealed record Reservation(long Ticket, ImmutableArray<RowKey> Guards, TimeSpan Lease);
 
 /// <summary>
-/// A lane: the row that records the commits of one writing process, its owner. Every commit of that process is conditional on this row, so
-/// another process can cancel a commit in flight by rewriting the row. The counters remain when the owner leaves, and the next owner
-/// continues from them.
+/// A lane is the row that records the commits of one writing process. That process is the lane's owner. Every commit of that process is
+/// conditional on this row, so another process can cancel a commit in flight by rewriting the row. The counters remain when the owner
+/// leaves, and the next owner continues from them.
 /// </summary>
 internal sealed record LaneRow
 {
@@ -25,8 +25,8 @@ internal sealed record LaneRow
     public long Owner { get; init; }
 
     /// <summary>
-    /// The number of the owner's latest commit. Only the owner increases it, so it shows whether a commit succeeded even if the response
-    /// was lost.
+    /// The number of the owner's latest commit. Only the owner increases this number, so the number shows whether a commit succeeded even
+    /// if the response was lost.
     /// </summary>
     public long Batch { get; init; }
 

@@ -27,8 +27,8 @@ internal sealed class LaneView(long owner, TimeProvider timers)
     public Versioned<LaneRow> Own => _lanes[Number];
 
     /// <summary>
-    /// True if this process is the only writer. It then needs no optimistic locks, because a process that joins first waits for the commits
-    /// in flight.
+    /// True if this process is the only writer. It then needs no optimistic locks, because a new process waits for the commits in flight
+    /// before it starts to write.
     /// </summary>
     public bool IsAlone => Self is not null && Control.Value.Members.Length == 1;
 
@@ -38,7 +38,7 @@ internal sealed class LaneView(long owner, TimeProvider timers)
 
     /// <summary>
     /// The sequence number up to which all commands have committed. It is valid only directly after this process has committed, because a
-    /// successful commit proves that no process has joined unnoticed.
+    /// successful commit proves that no process has become a writer since this view was read.
     /// </summary>
     public long Watermark => Control.Value.Members.Min(member => _lanes[member.Lane].Value.Sequence);
 
@@ -51,7 +51,10 @@ internal sealed class LaneView(long owner, TimeProvider timers)
         set => _lanes[lane] = value;
     }
 
-    /// <summary>Returns this process's lane, with its sequence number and order raised to the highest values of any lane.</summary>
+    /// <summary>
+    /// Returns this process's lane, with its sequence number and version order raised to the highest values of any lane. The version order
+    /// is the number that sorts object versions.
+    /// </summary>
     public LaneRow GetStart() => _lanes.Aggregate(Own.Value, static (start, lane) => start.RaiseTo(lane.Value.Sequence, lane.Value.LastOrder));
 
     public void Reset(StoreState state)
@@ -75,7 +78,7 @@ internal sealed class LaneView(long owner, TimeProvider timers)
     /// <summary>Makes the next read include the other lanes.</summary>
     public void RequestSurvey() => _surveyedAt = null;
 
-    /// <summary>Returns the numbers of the other lanes if it is time to read them, and otherwise nothing.</summary>
+    /// <summary>Returns the numbers of the other lanes if it is time to read them. Otherwise, returns an empty array.</summary>
     public int[] GetSurvey()
         => _surveyedAt is { } surveyedAt && (IsAlone || timers.GetElapsedTime(surveyedAt) < SurveyInterval) ? [] : [.. Enumerable.Range(0, _lanes.Count).Where(lane => lane != Number)];
 

@@ -4,10 +4,10 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Commits this process's commands to a shared store. A batch is applied in memory and then committed only if two kinds of rows are
-/// unchanged: the lane, which records this process's commits (<see cref="LaneRow"/>), and the guards, which are optimistic locks for the
-/// batch's keys (<see cref="Guards"/>). Processes that write different keys therefore do not affect each other. ADR 28 describes the
-/// protocol. Not thread-safe.
+/// Commits this process's commands to a shared store. A batch is applied in memory, and then committed on the condition that its lane and
+/// guards are unchanged. The lane (<see cref="LaneRow"/>) is the row that records this process's commits. The guards (<see cref="Guards"/>)
+/// are rows that act as optimistic locks for the batch's keys. Processes that write different keys therefore do not affect each other. ADR
+/// 28 describes the protocol. Not thread-safe.
 /// </summary>
 internal sealed class LaneWriter
 {
@@ -105,8 +105,8 @@ internal sealed class LaneWriter
     {
         if (IsEvicted)
         {
-            // The previous attempt found that another process had evicted this server, and then failed. Do not try again, because an
-            // evicted server must not rejoin the store. Only a command-line tool may rejoin.
+            // The previous attempt failed after it found that another process had evicted this server. Do not try again, because an evicted
+            // server must not rejoin the store. Only a command-line tool may rejoin.
             return false;
         }
 
@@ -119,7 +119,8 @@ internal sealed class LaneWriter
         if (_view.Self is null || _closer.NeedsBarrier)
         {
             // Start over in two cases. In the first, another process has removed this process from the store. In the second, an earlier
-            // commit with an unknown outcome turns out to have closed a bucket, so a barrier (see BucketCloser) must run first.
+            // commit had an unknown outcome, and the latest read shows that it closed a bucket to other writers. This process must then
+            // wait for the other processes' commits in flight before it continues (see BucketCloser).
             return false;
         }
 
@@ -168,7 +169,7 @@ internal sealed class LaneWriter
     private ControlRow Tidy(ControlRow control)
         => _membership.RemoveIdleTools(control.Copier?.IsExpired(_options.Time.GetUtcNow()) == true ? control with { Copier = null } : control);
 
-    // Polls less often the longer the wait has lasted.
+    // The poll interval grows with the time already spent waiting.
     private Task WaitAsync(CancellationToken cancellationToken)
     {
         _arbiter.OnProgress();
@@ -192,8 +193,8 @@ internal sealed class LaneWriter
     private async ValueTask<IReadOnlyList<RowCondition>?> WriteAsync(
         AppliedBatch batch, ControlRow control, Reservation? reservation, RowStoreRetryPolicy.Attempt attempt, CancellationToken cancellationToken)
     {
-        // Guard values and reservation tickets are derived from the sequence number and must never repeat. A commit therefore takes a new
-        // number even if its commands took none.
+        // Guard values and reservation tickets (see GuardArbiter) are derived from the sequence number and must never repeat. A commit
+        // therefore takes a new number even if its commands took none.
         var sequence = _transaction.HasBatchChanged && reservation is null ? _transaction.Lane.Sequence : _transaction.Sequence;
         _lastBatch = Math.Max(_lastBatch, _view.Own.Value.Batch) + 1;
         var builder = new RowCommitBuilder(_writer);

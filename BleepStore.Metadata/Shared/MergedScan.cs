@@ -5,7 +5,7 @@ internal static class MergedScan
 {
     /// <summary>
     /// Returns one page in key order. Each prefix is queried for its expected share of the page. A prefix is queried again only if it may
-    /// hold more rows of the page.
+    /// hold more rows that belong on the page.
     /// </summary>
     /// <param name="scanPrefix">Scans the rows of one prefix, and returns their keys without the prefix.</param>
     public static async ValueTask<RowPage> ScanAsync(RowLayout layout, RowRange range, Func<byte[], RowRange, Task<RowPage>> scanPrefix)

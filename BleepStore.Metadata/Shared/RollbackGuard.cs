@@ -3,9 +3,10 @@ using System.Collections.Immutable;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Detects a database that has lost commits which this process has seen, for example after a failover to a lagging standby, and then fails
-/// every request. The process must restart, because the database will reissue sequence numbers, bucket IDs and boot numbers (one per server
-/// start). Cursors, caches, reader registrations and requests in flight all rely on those numbers being unique.
+/// Detects that the database has lost commits that this process has already seen, for example after a failover to a lagging standby. From
+/// then on, this class fails every request. The process must restart, because the database will reissue sequence numbers, bucket IDs and
+/// boot numbers (one per server start). Cursors, caches, reader registrations and requests in flight all rely on those numbers being
+/// unique.
 /// </summary>
 /// <param name="fatal">Called once when a rollback is detected.</param>
 internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRowStore, IReferenceClock
@@ -47,8 +48,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     public ValueTask<bool> TryReplaceHeadAsync(long expectedVersion, ReadOnlyMemory<byte> head, CancellationToken cancellationToken)
         => Store.TryReplaceHeadAsync(expectedVersion, head, cancellationToken);
 
-    // Compare the result with what was known before the read started. Responses can arrive out of order, so this read may return an older row
-    // than one that was seen after it started. That is not a rollback.
+    // Compare the result with what was known before the read started. Responses can arrive out of order, so a request that started later
+    // may already have returned a newer row than this read does. That is not a rollback.
     public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
         => keys.Any(IsTracked)
             ? VerifyAsync(Volatile.Read(ref _known), keys, Store.ReadAsync(keys, withCompanions, cancellationToken), cancellationToken)
@@ -111,8 +112,9 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
         return (lane.Version, lane.Batch);
     }
 
-    // A higher version is not enough, because other processes may have rewritten the row after a rollback. The count of commits (or of
-    // joins, for the control row) must not have decreased either.
+    // A higher version alone does not rule out a rollback, because other processes may have rewritten the row after the rollback. Also
+    // check that the lane's count of commits has not decreased. For the control row, check the count of processes that have joined the
+    // store instead.
     private static bool CanFollow(RowKey key, ReadOnlyMemory<byte> known, ReadOnlyMemory<byte>? found)
     {
         var (before, after) = (ProgressOf(key, known), ProgressOf(key, found));

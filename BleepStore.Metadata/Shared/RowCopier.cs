@@ -88,8 +88,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
 
     /// <summary>
     /// Copies a format 1 store without writing to it. In that format, every commit updates the store-wide totals in the head row, so the
-    /// copy is consistent if that row stayed the same. The copier must not register: that would create the control row from the current
-    /// totals, and the later migration would continue from those outdated values.
+    /// copy is consistent if that row stayed the same. The copier must not register in the control row. Registering would create that row
+    /// from the current totals. Format 1 servers could then keep changing the totals, and the later migration would continue from the
+    /// outdated values.
     /// </summary>
     private async ValueTask CopyUnmigratedAsync(CancellationToken cancellationToken)
     {
@@ -112,7 +113,8 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
             return false;
         }
 
-        // The copy has no writers. Clearing the member list makes it treat every sequence number up to the latest as committed.
+        // No process writes to the copy, so clear its list of writers. Readers of the copy then treat every sequence number up to the
+        // latest as committed.
         var control = state.Control.Value with { Members = [], Closures = [], Copier = null };
         _copy.Put([new StoredRow(RowKeys.Control(), control.Encode(_writer)), .. state.Lanes.Select((lane, number) => new StoredRow(RowKeys.Lane(number), lane.Value.Encode(_writer)))]);
         _next = state.LatestSequence + 1;

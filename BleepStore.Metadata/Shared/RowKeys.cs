@@ -56,8 +56,8 @@ internal enum RowKind : byte
 }
 
 /// <summary>
-/// Builds order-preserving row keys. Numbers are 8 bytes, big-endian. A string that is not the last component escapes 0x00 as 0x00 0xFF and ends with
-/// 0x00 0x01, so that rows sort by that string first.
+/// Builds order-preserving row keys. Numbers are 8 bytes, big-endian. If a string is not the last component of a key, each 0x00 in it is
+/// escaped as 0x00 0xFF, and 0x00 0x01 terminates it. Rows therefore sort by that string before they sort by the later components.
 /// </summary>
 internal static class RowKeys
 {
@@ -125,7 +125,7 @@ internal static class RowKeys
 
     public static RowKey InlineBody(UInt128 blobId) => Begin(RowKind.InlineBody).Id(blobId).Build();
 
-    /// <summary>Builds the key of a row ordered by command sequence and ordinal.</summary>
+    /// <summary>Builds the key of a row that sorts by its command's sequence number, and then by its index within that command.</summary>
     public static RowKey Sequenced(RowKind kind, long sequence, int ordinal) => Begin(kind).Number(sequence).Number(ordinal).Build();
 
     public static RowKey Account(string id) => Begin(RowKind.Account).Last(id).Build();

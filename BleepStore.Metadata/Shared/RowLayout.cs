@@ -23,7 +23,7 @@ internal sealed class RowLayout
     /// <summary>The layout of new stores. It spreads rows over 16 prefixes by hash, so that ascending keys are not written to one partition.</summary>
     public static RowLayout Spread { get; } = new(id: 1, prefixLength: 1);
 
-    /// <summary>The number that the engine stores next to the store's head row.</summary>
+    /// <summary>The number that the engine stores next to the store's <see cref="HeadRow"/>.</summary>
     public int Id { get; }
 
     public int PrefixLength { get; }

@@ -21,7 +21,7 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
     private long _cachedBytes;
     private bool _isRefreshed;
 
-    /// <summary>The highest sequence number and order in the loaded guards.</summary>
+    /// <summary>The highest sequence number and version order (the number that sorts object versions) in the loaded guards.</summary>
     public (long Sequence, long Order) Floor { get; private set; }
 
     /// <summary>True if a lookup has missed the cache since the last load.</summary>
@@ -138,8 +138,9 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         return taken;
     }
 
-    // Some rows can stay cached even with several writers: buckets, their base counters, this process's counters and the pool's epoch.
-    // If another process changes one of these rows, it also changes the control row. A change to the control row clears the cache.
+    // Some rows can stay cached even with several writers: buckets, their base counters, this process's counters, and the disk pool's epoch
+    // (see PoolRows). If another process changes one of these rows, it also changes the control row. A change to the control row clears the
+    // cache.
     private Dictionary<RowKey, ReadOnlyMemory<byte>?> CacheOf(RowKey key)
         => view.IsAlone || (RowKind)key.Bytes[0] is RowKind.Bucket || ((RowKind)key.Bytes[0] is RowKind.Counters && (RowKeys.LaneOf(key) ?? view.Number) == view.Number)
             || key.Equals(RowKeys.PoolEpoch)
@@ -159,8 +160,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         Clear();
         if (hasLaneChanged && !PointReader.HasAtomicReads)
         {
-            // Another process may have changed the control row and then rewritten this lane to announce the change. The control row just
-            // read may predate that change, so read it again.
+            // Another process may have changed the control row and then rewritten this lane to announce the change. The value that was just
+            // read from the control row may predate that change, so read the row again.
             control = (await ReadAsync([Guards.Control], cancellationToken))[0];
         }
 

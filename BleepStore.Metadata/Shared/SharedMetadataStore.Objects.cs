@@ -129,7 +129,10 @@ internal sealed partial class SharedMetadataStore
 
     private static int Expected(int limit) => limit == int.MaxValue ? limit : limit + 1;
 
-    /// <summary>Prefers a local replica that has caught up, so that a listing needs only one batched request regardless of how often it seeks.</summary>
+    /// <summary>
+    /// Returns the reader for a listing. If this node has a local replica, returns the replica once it has caught up. The listing then
+    /// needs only one network request, regardless of how often it seeks.
+    /// </summary>
     private async ValueTask<IRowReader> GetListingRowsAsync(CancellationToken cancellationToken)
     {
         var source = Current;
@@ -138,7 +141,8 @@ internal sealed partial class SharedMetadataStore
             return source.Rows;
         }
 
-        // The replica includes everything that this process has read from the store.
+        // Read one row from the store to bring the replica up to date. The replica is always at least as recent as this process's last read
+        // from the store.
         await source.WithoutCompanions.ReadAsync([Guards.Control], cancellationToken);
         return _replica.Rows;
     }

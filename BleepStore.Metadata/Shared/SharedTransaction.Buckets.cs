@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Shared;
 
 /// <summary>
 /// Row operations for buckets and their usage. The usage is the sum of a base row and one row per writing process, so that writers do not
-/// conflict. A quota is checked against that sum, so all writers of a bucket with a quota share one guard (optimistic lock).
+/// conflict. A quota is checked against that sum. If a bucket has a quota, all of its writers therefore share one guard (optimistic lock).
 /// </summary>
 internal sealed partial class SharedTransaction
 {

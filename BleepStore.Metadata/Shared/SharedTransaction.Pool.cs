@@ -5,9 +5,10 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Row operations for the disk pool. The pool's epoch counts the changes that can require blobs to move. Every write of a pool blob reads the epoch, so
-/// guarding that read against concurrent changes would serialize all writers. The epoch is therefore treated like the settings of a bucket: it is cached, read
-/// without a guard, and changed only while its pseudo-bucket is closed.
+/// Row operations for the disk pool. The pool's epoch counts the changes that can require blobs to move. Every write of a pool blob reads
+/// the epoch, so an optimistic lock on that read would serialize all writers. The epoch is therefore treated like the settings of a bucket:
+/// it is cached and read without a lock. A reserved bucket ID represents the pool. To change the epoch, a process first closes that bucket
+/// ID to other writers (see <see cref="BucketCloser"/>).
 /// </summary>
 internal sealed partial class SharedTransaction
 {

@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// The control row and the <see cref="LaneRow"/> of every writing process. The lanes were read no later than the control row, and no
-/// process joined or left during the read.
+/// The <see cref="ControlRow"/> and the <see cref="LaneRow"/> of every writing process. The lanes were read no later than the control row,
+/// and no process joined or left during the read.
 /// </summary>
 internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<Versioned<LaneRow>> Lanes)
 {
@@ -56,8 +56,8 @@ internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<
             => mustBeDurable ? rows.ReadDurableAsync(keys, cancellationToken) : rows.ReadAsync(keys, withCompanions: false, cancellationToken);
     }
 
-    // The control row and lane 0 do not exist until the first process joins. Until then, derive them from the head row, which holds their
-    // initial values.
+    // The control row and lane 0 do not exist until the first process registers as a writer. Until then, derive them from the head row,
+    // which holds their initial values.
     private static StoreState FromHead(HeadRow? row)
     {
         var head = SharedHead.Decode((row ?? throw new RowStoreException(RowStoreFault.Rejected, MissingStore)).Value.Span);
