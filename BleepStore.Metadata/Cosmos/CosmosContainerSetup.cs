@@ -94,7 +94,8 @@ internal static class CosmosContainerSetup
     }
 
     /// <summary>
-    /// Finds the settings that are unsuitable but lose no data. They prevent creating a store, but not opening an existing one.
+    /// Finds the settings that are unsuitable but lose no data. With these settings, BleepStore still opens an existing store but does not
+    /// create a new one.
     /// </summary>
     private static IEnumerable<string> FindTolerableProblems(ContainerProperties container)
     {

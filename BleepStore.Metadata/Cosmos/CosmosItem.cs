@@ -52,8 +52,8 @@ internal sealed record CosmosItem
     public static string IdOf(RowKey key) => Base64Url.EncodeToString(SHA256.HashData(key.Bytes));
 
     /// <summary>
-    /// Returns an item that marks a deleted row and expires by itself. Unlike a deletion, writing this item does not fail a batch if the
-    /// row is missing, and needs no permission to delete items.
+    /// Returns an item that marks a deleted row and expires by itself. It is written instead of deleting the row, because a deletion fails
+    /// the batch if the row is missing. A deletion also requires permission to delete items.
     /// </summary>
     public static CosmosItem Tombstone(string id, string partition) => new() { Id = id, Partition = partition, SecondsToLive = 1 };
 

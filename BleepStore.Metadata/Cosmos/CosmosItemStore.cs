@@ -3,7 +3,7 @@ using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>Stores each item in its own logical partition, whose key is the item's id.</summary>
+/// <summary>Stores each item in its own logical partition. The partition key is the item's id.</summary>
 internal sealed class CosmosItemStore(Container container, TimeProvider time) : IItemStore
 {
     private static readonly TimeSpan MinThrottleDelay = TimeSpan.FromMilliseconds(10);
@@ -54,8 +54,8 @@ internal sealed class CosmosItemStore(Container container, TimeProvider time) : 
     private static Item ToItem(RowKey key, CosmosItem stored)
         => new(key, stored.Value, stored.Lock is null ? null : new RowKey(Convert.FromHexString(stored.Lock)), stored.ETag ?? throw MissingETag());
 
-    // A missing ETag must be an error. Without an ETag, the next write would try to create the item and get a conflict. The caller would
-    // mistake that conflict for a released lock.
+    // A missing ETag must be an error. Without an ETag, the next write would try to create the item and get a conflict. If that write was
+    // meant to release a lock, the caller would wrongly conclude that another writer had already released it.
     private static RowStoreException MissingETag() => new(RowStoreFault.Unknown, "Cosmos DB returned an item without an ETag.");
 
     // Retry each throttled request here. One operation needs many requests, and if the caller had to repeat them all, it might never finish

@@ -123,7 +123,10 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Returns null until the store exists, because another server may still create it with either layout.</summary>
+    /// <summary>
+    /// Returns the store's layout, or null if the store does not exist yet. This server cannot assume its own configured layout, because
+    /// another server may create the store first and choose a different layout.
+    /// </summary>
     private async ValueTask<ICosmosLayout?> FindLayoutAsync(CancellationToken cancellationToken)
     {
         if (_layout is null)

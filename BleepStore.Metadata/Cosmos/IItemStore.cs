@@ -2,7 +2,9 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>A row or transaction record as it is stored. An item with neither a value nor a lock does not exist.</summary>
+/// <summary>
+/// A row or <see cref="TransactionRecord"/> as it is stored. An item that has neither a value nor a lock counts as absent.
+/// </summary>
 /// <param name="Value">The value, or null if there is none. While the item is locked, this is the value from before the transaction.</param>
 /// <param name="Lock">The key of the transaction record that holds the lock, or null if the item is not locked.</param>
 /// <param name="ETag">A string that changes with every write and never repeats, or null if nothing is stored.</param>
@@ -21,7 +23,10 @@ internal interface IItemStore
 {
     Task<Item> ReadAsync(RowKey key, CancellationToken cancellationToken);
 
-    /// <summary>Writes or deletes the item if its ETag is current, and returns it with the new ETag. Otherwise changes nothing and returns null.</summary>
+    /// <summary>
+    /// Writes or deletes the item if its ETag is current, and returns the item with the new ETag. If the ETag is outdated, changes nothing
+    /// and returns null.
+    /// </summary>
     Task<Item?> TryWriteAsync(Item item, CancellationToken cancellationToken);
 
     /// <summary>Scans up to <paramref name="limit"/> items in the half-open key range [from, to).</summary>

@@ -7,8 +7,8 @@ namespace BleepStore.Metadata.Cosmos;
 /// A commit creates a pending <see cref="TransactionRecord"/>, locks its rows, marks the record as committed, writes the rows and deletes the record.
 /// </summary>
 /// <remarks>
-/// Every write is conditional on an ETag, so a delayed write is harmless. Clocks only decide which of two transactions waits. Three rules
-/// ensure atomicity:
+/// Every write is conditional on an ETag, so a delayed write is harmless. Clocks are used only to decide which of two conflicting
+/// transactions waits. Three rules ensure atomicity:
 /// <list type="number">
 /// <item>A record exists before its first lock, and commits only after all of its locks were acknowledged.</item>
 /// <item>A lock is released only after its record has left the pending state.</item>
@@ -188,7 +188,10 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         return null;
     }
 
-    /// <summary>Returns a transaction's record once it is not pending. Aborts the transaction after the given number of polls.</summary>
+    /// <summary>
+    /// Waits until a transaction has committed or aborted, and returns its record. If the transaction is still pending after the given
+    /// number of polls, aborts it.
+    /// </summary>
     private async Task<Item> DecideAsync(RowKey id, int polls, CancellationToken cancellationToken)
     {
         while (true)

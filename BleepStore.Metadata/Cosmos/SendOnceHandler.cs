@@ -1,8 +1,9 @@
 namespace BleepStore.Metadata.Cosmos;
 
 /// <summary>
-/// Prevents the SDK from resending a write whose connection broke. The SDK retries after every <see cref="HttpRequestException"/>, and a resent
-/// write that the service had already applied would fail its own condition and be reported as not applied.
+/// Prevents the SDK from resending a write whose connection broke. The SDK retries after every <see cref="HttpRequestException"/>. If the
+/// service had already applied the write, the resent request would fail its own condition. The write would then be wrongly reported as not
+/// applied.
 /// </summary>
 internal sealed class SendOnceHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {

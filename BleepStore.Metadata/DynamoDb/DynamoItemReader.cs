@@ -32,7 +32,7 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
         return [.. batches.SelectMany(items => items)];
     }
 
-    /// <summary>Returns whether no transaction is being applied to any of the rows.</summary>
+    /// <summary>Returns true if all the rows are idle, which means that DynamoDB is not applying a transaction to any of them.</summary>
     public async Task<bool> AreIdleAsync(RowLayout layout, IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
     {
         if (keys.Count == 0)
@@ -118,7 +118,8 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
                 return keys.Select(key => found.GetValueOrDefault(key));
             }
 
-            // These keys were throttled or exceeded the response size limit. Retry them here, because the caller would reread all keys.
+            // These keys were throttled or exceeded the response size limit. Retry them here, because a retry by the caller would reread
+            // all keys.
             remaining = unprocessed;
             var throttled = new RowStoreException(RowStoreFault.Throttled, "DynamoDB repeatedly left a batch read unprocessed.");
             await Task.Delay(attempt.ShouldRetry(throttled) ? attempt.NextDelay() : throw throttled, time, cancellationToken);

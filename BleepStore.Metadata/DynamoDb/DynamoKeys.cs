@@ -6,9 +6,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// Maps row keys to DynamoDB partition and sort keys. The partition key consists of the row's kind, its bucket where applicable, and its
-/// <see cref="RowLayout"/> prefix. A sort key longer than 1,024 bytes is truncated to <see cref="TruncatedLength"/> bytes plus a hash, and the full
-/// key is stored in an attribute. Readers must re-sort rows that share a truncated prefix.
+/// Maps row keys to DynamoDB partition and sort keys. The partition key consists of the row's kind, its bucket (if it has one) and its
+/// <see cref="RowLayout"/> prefix. A sort key longer than 1,024 bytes is truncated to <see cref="TruncatedLength"/> bytes plus a hash, and
+/// the full key is stored in an attribute. Readers must re-sort rows that share a truncated prefix.
 /// </summary>
 internal static class DynamoKeys
 {

@@ -43,7 +43,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public string Name => "dynamodb";
 
-    // The data of small objects is not stored in the table, because each object would cost as much as five requests and would push listing pages past 1 MB.
+    // The data of small objects is not stored in the table. Each such object would cost as much as five requests, and the data would push
+    // listing pages past 1 MB.
 
     /// <inheritdoc/>
     public RowLimits Limits { get; } = new(RowsPerCommit: MaxActions, BytesPerCommit: 3_500_000, BytesPerRow: 390_000, InlineBytes: 0);
@@ -172,9 +173,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
             return false;
         }
 
-        // One row of the transaction, the anchor, lists all the other rows (see DynamoStamp). Prefer this process's lane row as the anchor,
-        // because every commit rewrites that row. A newer version of the lane row proves that this transaction has finished, so other
-        // processes rarely have to read the long list.
+        // One row of the transaction, the anchor, lists all the other rows (see DynamoStamp). Prefer this process's lane row (see LaneRow)
+        // as the anchor, because every commit of this process rewrites that row. A newer version of the lane row proves that this
+        // transaction has finished, so other processes rarely have to read the long list.
         var expected = commit.Conditions.ToDictionary(condition => condition.Key, condition => condition.Expected);
         var anchor = commit.Conditions.Select(condition => condition.Key).FirstOrDefault(key => (RowKind)key.Bytes[0] == RowKind.Lane, commit.Conditions[0].Key);
         var actions = new List<TransactWriteItem>(commit.Changes.Count);
@@ -219,7 +220,7 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     private static VersionedValue VersionOf(Item item) => new(item[Value].B.ToArray(), DynamoKeys.NumberOf(item[DynamoKeys.Version]));
 
     // A TransactionConflict on the first action (the anchor row) usually means that DynamoDB is still applying this writer's own earlier
-    // request. Return false for that case, so that the request is retried.
+    // request. Do not report that case as a conflict, so that the request is retried.
     private static bool IsConflict(TransactionCanceledException cancelled)
         => cancelled.CancellationReasons is [{ Code: not "TransactionConflict" }, ..] reasons
             && reasons.Exists(reason => reason.Code is "ConditionalCheckFailed" or "TransactionConflict");

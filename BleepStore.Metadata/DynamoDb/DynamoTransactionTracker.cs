@@ -5,7 +5,8 @@ namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
 /// Waits until the transaction that wrote a row is fully visible. DynamoDB applies a transaction item by item, and Query and BatchGetItem
-/// are only read-committed. They can therefore return old values for some rows of a transaction after returning a new value for another.
+/// are only read-committed. They can therefore return the new value of one row of a transaction, and afterward still return old values of
+/// its other rows.
 /// <para>
 /// A transaction has finished if TransactGetItems succeeds on its rows. It has also finished if its anchor row (see
 /// <see cref="DynamoStamp"/>) has a later version, because a writer replaces a row only after that row's transaction has finished. Neither

@@ -14,7 +14,7 @@ namespace BleepStore.Metadata.Etcd;
 /// </summary>
 internal sealed class EtcdFailoverClient : IDisposable
 {
-    // A request forwarded to a failed leader gets no response, so give up after about the time it takes to elect a new leader.
+    // A request forwarded to a failed leader gets no response, so the timeout is about as long as a leader election.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FailbackInterval = TimeSpan.FromSeconds(10);
@@ -84,8 +84,8 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
-            // etcd can apply the transaction that exceeds the quota and still report an error. Only an unchanged revision of the head key
-            // proves that the transaction was not applied.
+            // When a transaction exceeds the storage quota, etcd can apply it and still report an error. Only an unchanged revision of the
+            // head key proves that the transaction was not applied.
             RangeResponse current;
             try
             {

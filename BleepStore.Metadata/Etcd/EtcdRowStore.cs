@@ -8,7 +8,8 @@ namespace BleepStore.Metadata.Etcd;
 /// <summary>Stores rows as etcd keys. A commit is one etcd transaction, which returns once a quorum has persisted it.</summary>
 internal sealed class EtcdRowStore : IRowStore, IReferenceClock
 {
-    // Transaction limits for etcd's default and raised --max-txn-ops and --max-request-bytes settings.
+    // The transaction limits depend on etcd's --max-txn-ops and --max-request-bytes settings. Each limit has one value for the default
+    // setting and one for a raised setting.
     public const int DefaultOperations = 128;
     private const int RaisedOperations = 4096;
 
@@ -136,8 +137,9 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
-            // etcd can apply the transaction that exceeds the quota and still report an error. A transaction writes every key that it
-            // compares, so applying it makes its own conditions false. If the first condition still holds, the transaction was not applied.
+            // When a transaction exceeds the storage quota, etcd can apply it and still report an error. A transaction writes every key
+            // that it compares, so applying it makes its own conditions false. If the first condition still holds, the transaction was not
+            // applied.
             if (await IsKnownToHoldAsync(request.Compare[0], cancellationToken))
             {
                 throw;

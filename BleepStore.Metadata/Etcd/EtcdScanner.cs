@@ -5,8 +5,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Etcd;
 
 /// <summary>
-/// Scans key ranges. etcd visits every key in a requested range, whatever the limit, so paging through a large range would take quadratic time. Once a
-/// range is known to be large, the scanner requests only the keys that share a prefix with the start key, and shortens that prefix until the page is full.
+/// Scans key ranges. etcd visits every key in a requested range, whatever the limit, so paging through a large range would take quadratic
+/// time. Once a range is known to be large, the scanner requests only the keys that share a prefix with the start key. It then shortens
+/// that prefix, which widens the request, until the page is full.
 /// </summary>
 internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, CancellationToken, Task<RangeResponse>> send)
 {
@@ -60,7 +61,10 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
     // each byte tends to multiply the size of the range. Larger steps in between limit the number of requests for a long key.
     private static int Step(int requests, int remainingBytes) => Math.Max(1, Math.Min(requests - 3, remainingBytes / 5));
 
-    /// <summary>Returns the first key after all keys that start with the first <paramref name="length"/> bytes of the key, but at most <paramref name="bound"/>.</summary>
+    /// <summary>
+    /// Takes the first <paramref name="length"/> bytes of the key as a prefix, and returns the first key that sorts after all keys with
+    /// that prefix. The result is capped at <paramref name="bound"/>.
+    /// </summary>
     private static RowKey EndOfPrefix(RowKey key, int length, RowKey bound)
     {
         var prefix = key.Bytes.AsSpan(0, Math.Max(length, 0)).TrimEnd(byte.MaxValue);

@@ -16,8 +16,8 @@ namespace BleepStore.Metadata.Firestore;
 /// <summary>
 /// Stores rows as documents in one Firestore collection. Document ids are hashes of the row keys, which avoids hotspots in the id index.
 /// The key itself is an automatically indexed field that starts with the <see cref="RowLayout"/> prefix. The value field starts with the
-/// same prefix, because Firestore indexes that field too. Firestore cannot compare values in a commit, so a condition instead compares the
-/// time at which the expected value was written.
+/// same prefix, because Firestore indexes that field too. Firestore cannot compare values in a commit. A condition therefore checks that
+/// the document's update time is still the time at which the expected value was written.
 /// </summary>
 internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
 {

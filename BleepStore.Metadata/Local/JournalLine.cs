@@ -12,9 +12,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Local;
 
 /// <summary>
-/// Encodes a journal line: a JSON object that holds a checksum, the head row (the store's ID and format), that row's version and the
-/// changed rows. The checksum covers the rest of the line. Version 0 leaves the head unchanged. A null value deletes a row. Each key is the
-/// row kind, a colon and the percent-encoded key bytes.
+/// Encodes one line of the <see cref="LocalRowStore"/> journal. A line is a JSON object with four fields: a checksum, the head row's
+/// version, the head row (the store's ID and format) and the changed rows. The checksum covers the rest of the line. Version 0 leaves the
+/// head unchanged. A null value deletes a row. Each key is the row kind, a colon and the percent-encoded key bytes.
 /// </summary>
 internal static class JournalLine
 {

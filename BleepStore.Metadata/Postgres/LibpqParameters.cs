@@ -117,8 +117,8 @@ internal static class LibpqParameters
     }
 
     /// <summary>
-    /// Returns null for a parameter that is safe to ignore. An unsupported security parameter, such as sslcrl, is passed through so that
-    /// Npgsql rejects it.
+    /// Returns the Npgsql keyword and value, or null for a parameter that is safe to ignore. An unsupported security parameter, such as
+    /// sslcrl, is passed through so that Npgsql rejects it.
     /// </summary>
     private static (string Keyword, object Value)? Translate(string name, string value) => name switch
     {
@@ -143,7 +143,8 @@ internal static class LibpqParameters
         "replication" when value is "0" or "false" or "off" or "no" => null,
         "sslcrl" or "sslcrldir" when !Path.Exists(value) => null,
         _ when name.Equals("sslmode", StringComparison.OrdinalIgnoreCase) => ("SSL Mode", value.Replace("verify-", "verify", StringComparison.OrdinalIgnoreCase)),
-        // Npgsql has the same names for password, passfile, options, sslkey, sslpassword and sslnegotiation. Its own keywords are allowed too.
+        // Npgsql has the same names for password, passfile, options, sslkey, sslpassword and sslnegotiation. Npgsql's own keywords are
+        // allowed too.
         _ => (name, value),
     };
 

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace BleepStore.Metadata.Postgres;
 
-/// <summary>Splits the connection strings of libpq, the client library of psql, into parameters. Errors never quote the input, which may contain a password.</summary>
+/// <summary>
+/// Splits a libpq connection string into parameters. libpq is the client library that psql uses. Errors never quote the input, which may
+/// contain a password.
+/// </summary>
 internal static partial class LibpqSyntax
 {
     private const int MatchTimeoutMilliseconds = 10_000;
@@ -22,7 +25,10 @@ internal static partial class LibpqSyntax
     public static bool IsUrl(string text)
         => text.StartsWith("postgres://", StringComparison.OrdinalIgnoreCase) || text.StartsWith("postgresql://", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Parses a URL. <see cref="Uri"/> cannot, because libpq allows several hosts, no host, and an unescaped # or ? in the password.</summary>
+    /// <summary>
+    /// Parses a URL. <see cref="Uri"/> cannot parse these URLs, because libpq allows several hosts, no host, and an unescaped # or ? in the
+    /// password.
+    /// </summary>
     public static Dictionary<string, string> ParseUrl(string text)
     {
         var url = Url.Match(text).Groups;

@@ -9,7 +9,7 @@ internal static class PostgresFaults
 {
     public const string CheckStandby = "If synchronous replication is configured, check that the standby is connected (pg_stat_replication).";
 
-    // PgBouncer uses one error code for both outages and configuration errors.
+    // PgBouncer uses one error code for both outages and configuration errors, so configuration errors are recognized by their text.
     private static readonly (string Text, string Remedy)[] PoolerErrors =
     [
         ("statement pooling", "Set the pooler's pool_mode to transaction or session."),
@@ -32,7 +32,8 @@ internal static class PostgresFaults
         PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable }
             => new RowStoreException(RowStoreFault.Unavailable, $"PostgreSQL: an earlier transaction still holds its locks. {CheckStandby}", e),
         PostgresException error => new RowStoreException(FaultOf(error.SqlState, isCommit), $"PostgreSQL: {error.MessageText} ({error.SqlState}).", e),
-        // Npgsql reads these files for each new connection, so this also happens while a certificate is being replaced.
+        // Npgsql reads the certificate and key files for each new connection, so this error can also occur while a certificate is being
+        // replaced.
         _ when !isCommit && (e is NpgsqlException ? e.InnerException : e) is (CryptographicException or FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException) and var cause
             => new RowStoreException(RowStoreFault.Unavailable, $"Failed to load a PostgreSQL certificate or key file: {cause.Message} Check sslrootcert, sslcert and sslkey.", e),
         NpgsqlException or TimeoutException or IOException and not (RowStoreException or MetadataUnavailableException)

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// Gradually fills a file with random bytes on a background thread. The file starts with its own inode number, which reveals whether it is
-/// a copy. That matters because a copy may share blocks with the original and therefore reserve no space.
+/// Gradually fills a file with random bytes on a background thread. The first bytes hold the file's own inode number, so a different inode
+/// number reveals that the file is a copy. A copy may share blocks with the original, in which case it reserves no space.
 /// </summary>
 internal sealed class SpaceFiller : IDisposable
 {

@@ -138,8 +138,8 @@ internal sealed class SqliteCommitter
         {
             if (!hadReserve)
             {
-                // The reserve file, which holds disk space for emergencies, was already deleted, and the space that it freed is used up.
-                // Resetting the WAL is the only way left to get space.
+                // The reserve file holds disk space for emergencies, but it was deleted earlier and that space is now used up. Resetting
+                // the WAL is the only way left to get space.
                 RecoverSpace();
             }
 
@@ -231,7 +231,7 @@ internal sealed class SqliteCommitter
         return error;
     }
 
-    /// <summary>Vacuums free pages and checkpoints the WAL, then recreates the reserve file if space allows.</summary>
+    /// <summary>Vacuums free pages and checkpoints the WAL, then recreates the <see cref="SpaceReserve"/> file if space allows.</summary>
     private void RecoverSpace()
     {
         BetweenBatches(() =>

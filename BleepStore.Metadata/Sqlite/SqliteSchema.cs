@@ -7,10 +7,10 @@ namespace BleepStore.Metadata.Sqlite;
 /// <summary>Creates, validates and migrates the database schema.</summary>
 internal static class SqliteSchema
 {
-    /// <summary>The format this release writes, in <c>user_version</c>.</summary>
+    /// <summary>The format that this release writes. It is stored in <c>user_version</c>.</summary>
     public static int Format => 1 + Migrations.Length;
 
-    /// <summary>"BLPS", in <c>application_id</c>.</summary>
+    /// <summary>The ASCII code of "BLPS". It is stored in <c>application_id</c>.</summary>
     public const int ApplicationId = 0x424C5053;
 
     /// <summary>Settings that must be applied before the first table is created.</summary>
@@ -80,7 +80,8 @@ internal static class SqliteSchema
         """,
         "CREATE TABLE properties (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;",
 
-        // Format 8 changes no table. It keeps older releases, which would not update page checksums, from opening the file.
+        // Format 8 changes no table. Its only purpose is to stop older releases from opening the file, because they would not update the
+        // page checksums.
         "",
         "CREATE TABLE IF NOT EXISTS bucket_usage (bucket_id INTEGER PRIMARY KEY, record BLOB NOT NULL);",
     ];

@@ -5,14 +5,15 @@ namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>Detects a missing write-ahead log (WAL) and makes the WAL durable after a crash.</summary>
 /// <remarks>
-/// A database copied without its WAL looks valid but is stale or empty. To detect this, a "WAL needed" flag is set before each checkpoint,
-/// which copies the flag to the main file. The next commit clears the flag, but that change stays in the WAL. The flag therefore appears
-/// set only if the main file is read without its WAL. If any program runs a full checkpoint, the cleared flag reaches the main file, which
-/// then no longer needs the WAL.
+/// A database copied without its WAL looks valid but is stale or empty. To detect this, the writer sets a "WAL needed" flag before each
+/// checkpoint, and the checkpoint copies the flag to the main file. The next commit clears the flag, but that change stays in the WAL. The
+/// flag therefore appears set only if the main file is read without its WAL. If any program runs a full checkpoint, the cleared flag
+/// reaches the main file, which then no longer needs the WAL.
 /// </remarks>
 /// <param name="database">The writer connection.</param>
 /// <param name="isMarked">
-/// Whether the flag is set in the main file. If so, it must be cleared again, because a crash may have lost the commit that cleared it.
+/// Whether the flag is set in the main file. If so, the writer must clear the flag again, because a crash may have lost the earlier commit
+/// that cleared it.
 /// </param>
 internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
 {
@@ -36,7 +37,8 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
         catch (SqliteException)
         {
-            // The file has an older format, had a checkpoint interrupted, or is not a BleepStore database. Opening it normally handles each case.
+            // The file has an older format or is not a BleepStore database, or a checkpoint was interrupted. Opening the database normally
+            // handles each case.
             return false;
         }
     }

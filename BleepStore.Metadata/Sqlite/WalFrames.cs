@@ -38,9 +38,9 @@ internal static class WalFrames
 
             var isCommit = frame[4..8].ContainsAnyExcept((byte)0);
 
-            // A frame can pass SQLite's checksum even though the page's trailer (BleepStore's own checksum) never reached the disk. The
-            // only commit that is never synced is the one from SqliteWal.Mark. The rest of the page is intact, so IsWalFlagPage can still
-            // tell whether the frame belongs to that commit.
+            // A frame can pass SQLite's checksum even though the page's trailer (BleepStore's own checksum) never reached the disk. Such a
+            // frame counts as corrupt if its commit was synced. Every commit is synced except the one from SqliteWal.Mark. The rest of the
+            // page is intact, so IsWalFlagPage can still tell whether the frame belongs to that unsynced commit.
             var hasStaleTrailer = isValid && hasPageChecksums && !PageChecksum.IsValidFrame(frame);
             followsSync = isValid && isCommit && (isInTransaction || (hasStaleTrailer && !PageChecksum.IsWalFlagPage(frame[FrameHeaderBytes..])));
             (isInTransaction, hasInvalidFrame, previous) = (isValid && !isCommit, hasInvalidFrame || !isValid || hasStaleTrailer, stored);
