@@ -45,7 +45,10 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
         return IsCached(blob, uploadId);
     }
 
-    /// <summary>Returns whether the blob is queued for collection, excluding parts that a completed object still uses.</summary>
+    /// <summary>
+    /// Returns whether the blob is queued for collection. Returns false for a part that a completed object still uses, even if other parts
+    /// of the same upload are queued.
+    /// </summary>
     public async ValueTask<bool> ContainsAsync(BlobOwner owner, CancellationToken cancellationToken)
         => await ContainsAsync(owner.BlobId, owner.UploadId, cancellationToken) && await ContainsLoadedAsync(owner, cancellationToken);
 

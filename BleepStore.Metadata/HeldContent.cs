@@ -19,8 +19,8 @@ public sealed record HeldContent
     public ImmutableArray<string> Uploads { get; init; } = [];
 
     /// <summary>
-    /// An optional predicate that pins additional blobs. It may be called on any thread, for blobs deleted after the reader registered. Once it
-    /// returns false for a blob, it must never return true for that blob.
+    /// An optional predicate that pins additional blobs. It is called only for blobs that were deleted after the reader registered, and it
+    /// may be called on any thread. Once it returns false for a blob, it must never return true for that blob.
     /// </summary>
     public Func<UInt128, bool>? Others { get; init; }
 

@@ -6,8 +6,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Stores all metadata. Reads use the query methods, and every change is a command. All members are thread-safe. A query never sees a partially
-/// applied command, or state older than <see cref="PublishedSequence"/> at the time of the call.
+/// Stores all metadata. Reads use the query methods, and every change is a command. All members are thread-safe. A query never sees a
+/// partially applied command. It also sees every command up to the value that <see cref="PublishedSequence"/> had when the query started.
 /// </summary>
 public interface IMetadataStore : IAsyncDisposable
 {
@@ -106,11 +106,12 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<PartRecord>> ListPartsAsync(string uploadId, int after, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The chunk of a completed upload's manifest (part list) that holds the byte at <paramref name="offset"/> of the object; null past the end.
+    /// Finds the chunk of a completed upload's manifest (part list) that covers the object's byte at <paramref name="offset"/>. Returns
+    /// null if the offset is past the end of the object.
     /// </summary>
     ValueTask<ManifestChunk?> FindManifestChunkAsync(string uploadId, long offset, CancellationToken cancellationToken);
 
-    /// <summary>A chunk of a completed upload's manifest by number; null past the end.</summary>
+    /// <summary>Finds a chunk of a completed upload's manifest by its number. Returns null if the number is past the last chunk.</summary>
     ValueTask<ManifestChunk?> FindManifestChunkAsync(string uploadId, int chunk, CancellationToken cancellationToken);
 
     ValueTask<AccountRecord?> FindAccountAsync(string accountId, CancellationToken cancellationToken);
@@ -210,7 +211,8 @@ public interface IMetadataStore : IAsyncDisposable
     /// <exception cref="MetadataFullException">The store is out of space. The command was not applied.</exception>
     /// <exception cref="MetadataBusyException">The write queue is full. The command was not applied.</exception>
     /// <exception cref="MetadataUnavailableException">
-    /// The engine failed. The command may have been applied only if <see cref="MetadataUnavailableException.OutcomeUnknown"/> is true.
+    /// The engine failed. If <see cref="MetadataUnavailableException.OutcomeUnknown"/> is true, the command may have been applied.
+    /// Otherwise, it was not applied.
     /// </exception>
     ValueTask<TResult> ExecuteAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken);
 
@@ -229,8 +231,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask VerifyAsync(CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>
-    /// Opens a read-only point-in-time snapshot for backups, identified by its <see cref="PublishedSequence"/>. It does not block writes but may
-    /// prevent the engine from reclaiming space, so dispose it promptly.
+    /// Opens a read-only point-in-time snapshot for backups. The snapshot's <see cref="PublishedSequence"/> identifies that point in time.
+    /// The snapshot does not block writes but may prevent the engine from reclaiming space, so dispose it promptly.
     /// </summary>
     /// <exception cref="NotSupportedException">The engine does not support snapshots.</exception>
     ValueTask<IMetadataStore> OpenSnapshotAsync(CancellationToken cancellationToken)

@@ -13,7 +13,7 @@ public interface IMetadataTransaction
     private const string NoDeadLetters = "This metadata engine does not support dead letters.";
     private const string NoQuotas = "This metadata engine does not support quotas.";
 
-    /// <summary>The current command's sequence number. It is consumed only if the command writes.</summary>
+    /// <summary>The current command's sequence number. If the command writes nothing, the next command reuses the number.</summary>
     long Sequence { get; }
 
     /// <summary>A sequence number up to which every command is visible to this transaction.</summary>
@@ -101,7 +101,9 @@ public interface IMetadataTransaction
 
     UploadRecord? FindUpload(long bucketId, string key, string uploadId);
 
-    /// <summary>Inserts an open upload; <see cref="UploadRecord.InitiatedAt"/> is its last activity until a part arrives.</summary>
+    /// <summary>
+    /// Inserts an open upload. Until a part arrives, the upload's last activity time is <see cref="UploadRecord.InitiatedAt"/>.
+    /// </summary>
     void PutUpload(UploadRecord upload);
 
     void DeleteUpload(UploadRecord upload);
@@ -111,7 +113,7 @@ public interface IMetadataTransaction
     /// <summary>Lists parts in part number order.</summary>
     IEnumerable<PartRecord> ListParts(string uploadId, int after);
 
-    /// <summary>Inserts or replaces a part; its time becomes the upload's last activity.</summary>
+    /// <summary>Inserts or replaces a part, and sets the upload's last activity time to the part's modification time.</summary>
     void PutPart(long bucketId, string key, PartRecord part);
 
     void DeletePart(string uploadId, int partNumber);
@@ -229,13 +231,20 @@ public interface IMetadataTransaction
     /// <summary>Sets a store property. A null value deletes it.</summary>
     void PutProperty(string name, string? value) => throw new NotSupportedException("This metadata engine does not support store properties.");
 
-    /// <summary>Deletes a store property that no command needs any more. A concurrent command that writes the property may win.</summary>
+    /// <summary>
+    /// Deletes a store property that no command needs any more. If a concurrent command writes the property, the property may still exist
+    /// afterward.
+    /// </summary>
     internal void DiscardProperty(string name) => PutProperty(name, value: null);
 
-    /// <summary>Returns the epoch of the disk pool's map, or 0 if there is none.</summary>
+    /// <summary>
+    /// Returns the disk pool's epoch, or 0 if none is stored. The epoch counts the pool changes that can require blobs to move.
+    /// </summary>
     internal long GetPoolEpoch() => PoolRows.DecodeEpoch(FindProperty(PoolRows.Epoch));
 
-    /// <summary>Changes the epoch of the disk pool's map. No command that read the old epoch commits afterward.</summary>
+    /// <summary>
+    /// Changes the epoch of the disk pool's map. Once this change has committed, a command that read the old epoch can no longer commit.
+    /// </summary>
     internal void SetPoolEpoch(long epoch) => PutProperty(PoolRows.Epoch, epoch.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Changes the store id. <see cref="IMetadataStore.StoreId"/> returns the new id after the store is reopened.</summary>
@@ -264,7 +273,8 @@ public interface IMetadataTransaction
 /// <summary>An idempotency record that lets a retried conditional write return its original result.</summary>
 /// <param name="Id">A hash of the access key, operation, bucket id, object key and SDK invocation id.</param>
 /// <param name="Fingerprint">
-/// A hash of the payload digest and conditions; a different hash means a new request. For a queued write, the serialized command.
+/// A hash of the payload digest and conditions; a different hash means a new request. For a queued write, this field holds the serialized
+/// command instead.
 /// </param>
 /// <param name="Order">The unique timestamp that the store assigned to the write.</param>
 /// <param name="Outcome">The original result.</param>

@@ -8,7 +8,7 @@ public sealed class MetadataBusyException(string message) : IOException(message)
 
 /// <summary>Thrown when the metadata engine fails or is unreachable.</summary>
 /// <param name="message">What failed.</param>
-/// <param name="outcomeUnknown">True when the command may have been applied: its blobs must not be deleted by the caller.</param>
+/// <param name="outcomeUnknown">True if the command may have been applied. The caller must then keep the command's blobs.</param>
 /// <param name="innerException">The engine's error.</param>
 public sealed class MetadataUnavailableException(string message, bool outcomeUnknown, Exception? innerException = null)
     : IOException(message, innerException)

@@ -13,19 +13,20 @@ namespace BleepStore.Metadata;
 /// <see cref="Registration.KeepOnly"/> to narrow the pin to the content it needs. It may keep that pin indefinitely.
 /// </para>
 /// <para>
-/// The garbage collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. It may delete any
-/// garbage up to the oldest sequence, unless <see cref="Held"/> reports that garbage as pinned.
+/// The garbage collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. It may then
+/// delete data whose deletion has a sequence number up to <see cref="Oldest"/>, unless <see cref="Held"/> reports that data as pinned.
 /// </para>
 /// <para>
-/// To see why this is safe, consider a blob deleted at sequence S. A reader that found the blob entered at a sequence below S. If that
-/// reader has not narrowed its pin, the oldest sequence is below S, so the blob is kept. If it has, it recorded the content that it needs
-/// before releasing its sequence, so the collector sees that the blob is pinned. A reader that enters after the collector's check sees
-/// sequence S or later and cannot find the blob.
+/// To see why this is safe, consider a blob deleted at sequence S. A reader can have found the blob only if it entered at a sequence below
+/// S. If that reader has not narrowed its pin, the oldest sequence is below S, so the blob is kept. If the reader has narrowed its pin, it
+/// recorded the needed content before it released its sequence. The collector therefore sees that the blob is pinned. A reader that enters
+/// after the collector's check sees sequence S or later and cannot find the blob.
 /// </para>
 /// <para>
-/// A backup is a long-running reader. It pins all blobs with a <see cref="HeldContent.Others"/> predicate while it reads the metadata
-/// snapshot, then only the blobs it has yet to copy. Blobs deleted before it entered, written after its snapshot, or already copied can
-/// still be collected. The registry's memory use does not depend on the number of blobs that a predicate pins.
+/// A backup is a long-running reader. While it reads the metadata snapshot, it pins all blobs with a <see cref="HeldContent.Others"/>
+/// predicate. After that, it pins only the blobs that it has yet to copy. A blob can still be collected if it was deleted before the backup
+/// entered, was written after the snapshot, or has already been copied. The registry's memory use does not depend on the number of blobs
+/// that a predicate pins.
 /// </para>
 /// </summary>
 public sealed class ReaderRegistry
@@ -139,8 +140,8 @@ public sealed class ReaderRegistry
         internal HeldContent? Content => Volatile.Read(ref _content);
 
         /// <summary>
-        /// Narrows the pin to the given content. A later call may narrow it further. It may add content only if another reader has that
-        /// content pinned.
+        /// Narrows the pin to the given content. A later call may narrow the pin further. A later call may also add content, but only if
+        /// another reader has pinned that content.
         /// </summary>
         public void KeepOnly(HeldContent content)
         {

@@ -10,7 +10,7 @@ namespace BleepStore.Metadata.Commands;
 /// </summary>
 public sealed record ChangeAccess : IdentityChange
 {
-    /// <summary>The managed policies to attach: each ARN, with the policy name unless the policy is built in.</summary>
+    /// <summary>The managed policies to attach. Each entry has the policy's ARN and name. The name is null for a built-in policy.</summary>
     public ImmutableArray<(string Arn, string? Name)> Attach { get; init; } = [];
 
     /// <summary>The managed policies to detach, in the same form as <see cref="Attach"/>.</summary>

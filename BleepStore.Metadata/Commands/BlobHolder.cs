@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>The version or part that a blob's owner row names. It may have been given other data since the owner row was written.</summary>
+/// <summary>
+/// The object version or part that a blob's owner row (<see cref="BlobOwner"/>) refers to. The version or part may no longer use the blob,
+/// because its data may have been replaced since the owner row was written.
+/// </summary>
 internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool IsCurrent, PartRecord? Part)
 {
     /// <summary>The reference to the blob, or null if the version or part no longer uses it.</summary>
@@ -11,10 +14,12 @@ internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool I
 
     private ImmutableArray<Segment> Segments => Version?.Segments ?? Part!.Segments;
 
-    /// <summary>Returns null if the blob has no owner row, or if its version or part was deleted.</summary>
+    /// <summary>
+    /// Finds the version or part that owns a blob. Returns null if the blob has no owner row, or if its version or part was deleted.
+    /// </summary>
     public static BlobHolder? Find(IMetadataTransaction transaction, UInt128 blobId) => transaction.FindBlobOwner(blobId) is { } owner ? Find(transaction, owner) : null;
 
-    /// <summary>Returns null if the version or part was deleted.</summary>
+    /// <summary>Finds the version or part that an owner row refers to. Returns null if that version or part was deleted.</summary>
     public static BlobHolder? Find(IMetadataTransaction transaction, BlobOwner owner)
     {
         if (owner.Key is not { } key)

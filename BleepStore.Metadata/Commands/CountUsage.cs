@@ -3,9 +3,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Counts the next page of a bucket's noncurrent versions and open uploads, and returns the usage so far, or null if the bucket does not
-/// exist. Buckets from an earlier release, a backup or an import need this scan once. Clients can keep writing meanwhile. A write updates
-/// the counters only if the scan has already passed the changed row; otherwise, the scan counts that row later.
+/// Counts the next page of a bucket's noncurrent versions and open uploads. Returns the usage counted so far, or null if the bucket does
+/// not exist. Buckets from an earlier release, a backup or an import need this scan once. Clients can keep writing meanwhile. A write
+/// updates the counters only if the scan has already passed the changed row; otherwise, the scan counts that row later.
 /// </summary>
 internal sealed record CountUsage(string Bucket, long BucketId) : MetadataCommand<BucketUsage?>
 {
@@ -14,7 +14,7 @@ internal sealed record CountUsage(string Bucket, long BucketId) : MetadataComman
 
     public int MaxVersions { get; init; } = 1000;
 
-    /// <summary>The maximum number of uploads. It is small because each upload can have 10,000 parts.</summary>
+    /// <summary>The maximum number of uploads per page. It is small because each upload can have 10,000 parts.</summary>
     public int MaxUploads { get; init; } = 16;
 
     public override bool IsLarge => true;

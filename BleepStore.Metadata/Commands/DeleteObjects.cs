@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Commands;
 
 /// <summary>An entry in a <see cref="DeleteObjects"/> command.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="IfMatch">ETag (unquoted) the object must have, or <c>*</c> for any; null for no condition.</param>
+/// <param name="IfMatch">The unquoted ETag that the object must have, <c>*</c> for any ETag, or null for no condition.</param>
 /// <param name="VersionId">The version to delete permanently, or null to delete the key according to the bucket's versioning state.</param>
 public sealed record ObjectToDelete(string Key, string? IfMatch = null, string? VersionId = null)
 {
@@ -42,7 +42,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
     /// <summary>True if entries without a version id add delete markers. Set if the bucket was versioned when the request was made.</summary>
     public bool AddsMarkers { get; init; }
 
-    /// <summary>Whether the caller requested, and is authorized, to bypass governance retention.</summary>
+    /// <summary>True if the caller asked to bypass governance retention and is authorized to do so.</summary>
     public bool BypassesGovernance { get; init; }
 
     /// <summary>

@@ -23,8 +23,8 @@ public enum ExpirationKind
 public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0)
 {
     /// <summary>
-    /// Set only for a rule that deletes all versions of a key. It is the newest version of that key, which matched the rule. The expiration
-    /// is skipped if that version has since been replaced or retagged. That version itself is removed last, with
+    /// The key's newest version, which matched a rule that deletes all versions of the key. Null for any other kind of rule. The expiration
+    /// is skipped if this trigger version has since been replaced or retagged. The trigger version itself is removed last, with
     /// <see cref="ExpirationKind.Marker"/>, and only if no other version is left.
     /// </summary>
     public ObjectRecord? Trigger { get; init; }
@@ -112,7 +112,8 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
             if (isNewest)
             {
-                // Remove the newest version only if it is the last one left. If an older version remained, such as a locked one, it would become current.
+                // Remove the newest version only if it is the last one left. Otherwise, an older version that could not be removed, such as
+                // a locked version, would become current.
                 var isAlone = transaction.CountNewerVersions(BucketId, key, order: 0, limit: 2) == (current is null ? 1 : 0);
                 return isAlone ? Remove(transaction, newest, current) : new WriteOutcome(WriteStatus.PreconditionFailed);
             }

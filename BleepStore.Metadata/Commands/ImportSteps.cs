@@ -40,8 +40,8 @@ internal static class ImportSteps
     }
 
     /// <summary>
-    /// Returns <paramref name="segments"/>, but with the location from <paramref name="others"/> for each blob that the disk pool has relocated
-    /// there later. The shards at the earlier location may have been deleted.
+    /// Returns <paramref name="segments"/>, with updated blob locations. If <paramref name="others"/> has a more recent disk pool location
+    /// for a blob, that location is used. The shards at the earlier location may have been deleted.
     /// </summary>
     public static ImmutableArray<Segment> KeepLocations(ImmutableArray<Segment> segments, ImmutableArray<Segment> others)
         => [.. segments.Select(segment => others.FirstOrDefault(other => other.BlobId == segment.BlobId) is { Backend: PoolRows.Backend } kept
@@ -49,7 +49,10 @@ internal static class ImportSteps
                 ? segment with { Backend = kept.Backend, Locator = kept.Locator, StoredLength = kept.StoredLength }
                 : segment)];
 
-    /// <summary>Queues imported pool blobs for repair. Their epochs refer to the pool map of another database, and can match this one by chance.</summary>
+    /// <summary>
+    /// Queues imported pool blobs for repair. Normally, a blob is queued only if its epoch (see <see cref="PoolRows"/>) differs from the
+    /// pool's current epoch. An imported blob's epoch comes from another database, so it could match the current epoch by chance.
+    /// </summary>
     public static void QueueImportedBlobs(this IMetadataTransaction transaction, ImmutableArray<Segment> segments)
     {
         foreach (var segment in segments.Where(segment => segment.Backend == PoolRows.Backend))

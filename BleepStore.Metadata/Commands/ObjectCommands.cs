@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Commands;
 
 /// <summary>The idempotency key of a conditional write that a client may retry. See <see cref="RememberedOperation"/>.</summary>
 /// <param name="Id">A hash of the access key, operation, bucket id, object key and SDK invocation id, which stays the same across retries.</param>
-/// <param name="Fingerprint">Hash of payload digest and conditions.</param>
+/// <param name="Fingerprint">A hash of the payload digest and the conditions.</param>
 public sealed record RetryIdentity(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Fingerprint)
 {
     /// <summary>How long the result is retained, measured by the timestamps of later commands.</summary>
@@ -31,7 +31,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 
     public WriteCondition Condition { get; init; } = WriteCondition.None;
 
-    /// <summary>Set for conditional writes with an invocation id.</summary>
+    /// <summary>The idempotency key. Set for a conditional write whose request has an SDK invocation id.</summary>
     public RetryIdentity? Retry { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -109,8 +109,8 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>
-/// Checks whether an earlier attempt of a conditional write succeeded. If so, the condition no longer holds, but the caller must read the
-/// retry's body instead of rejecting it. Read-only.
+/// Checks whether an earlier attempt of a conditional write succeeded. If so, that attempt has made the write's condition false. The caller
+/// must then read the body of the retried request instead of rejecting the request. This command changes nothing.
 /// </summary>
 public sealed record RecallOperation : MetadataCommand<bool>
 {
@@ -178,7 +178,7 @@ public sealed record SetObjectTags : MetadataCommand<WriteOutcome>
         => ObjectChange.Apply(transaction, this, Bucket, BucketId, (Key, VersionId), ObjectOrder, Event, current => current with { Tags = Tags });
 }
 
-/// <summary>Updates a version's metadata without changing its data, order or modification time.</summary>
+/// <summary>Updates a version's metadata without changing its data, its position in the key's history or its modification time.</summary>
 internal static class ObjectChange
 {
     /// <summary>Updates a version's Object Lock settings. The change is rejected if the callback returns null.</summary>

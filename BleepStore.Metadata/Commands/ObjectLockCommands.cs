@@ -51,7 +51,7 @@ public sealed record SetObjectRetention : MetadataCommand<WriteOutcome>
 
     public DateTimeOffset RetainUntil { get; init; }
 
-    /// <summary>Whether the caller requested, and is authorized, to bypass governance retention.</summary>
+    /// <summary>True if the caller asked to bypass governance retention and is authorized to do so.</summary>
     public bool BypassesGovernance { get; init; }
 
     public EventIntent? Event { get; init; }

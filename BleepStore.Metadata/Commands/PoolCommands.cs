@@ -41,8 +41,8 @@ internal sealed record UpdatePoolMap : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Compares and swaps a blob's location, and queues the deletion of the shards that it no longer needs. Returns false, and changes nothing, if no
-/// version or part uses the blob at the expected location.
+/// Compares and swaps a blob's location, and queues the deletion of the shards that the blob no longer needs. Returns false, and changes
+/// nothing, if no version or part uses the blob at the expected location.
 /// </summary>
 internal sealed record RelocateBlob : MetadataCommand<bool>
 {
@@ -52,7 +52,7 @@ internal sealed record RelocateBlob : MetadataCommand<bool>
 
     public required string ExpectedLocator { get; init; }
 
-    /// <summary>The new locator in the pool.</summary>
+    /// <summary>The blob's new locator (its address in the disk pool).</summary>
     public required string Locator { get; init; }
 
     public ImmutableArray<PoolRelease> Releases { get; init; } = [];
@@ -81,7 +81,10 @@ internal sealed record RelocateBlob : MetadataCommand<bool>
     }
 }
 
-/// <summary>Returns a version's or part's reference to a blob, or null if there is none. Read-only, but isolated from concurrent commands.</summary>
+/// <summary>
+/// Returns the segment through which a version or part references a blob, or null if there is none. This lookup changes nothing. It is a
+/// command so that it is isolated from concurrent commands.
+/// </summary>
 internal sealed record FindBlobSegment : MetadataCommand<Segment?>
 {
     public required BlobOwner Owner { get; init; }
@@ -92,8 +95,8 @@ internal sealed record FindBlobSegment : MetadataCommand<Segment?>
 }
 
 /// <summary>
-/// Removes a blob from the repair queue unless a version or part uses it. Returns false if the blob stays queued. The result does not say whether
-/// this command removed the entry, because garbage collection removes entries without isolation from it.
+/// Removes a blob from the repair queue unless a version or part uses it. Returns false if the blob stays queued. True does not mean that
+/// this command removed the entry, because garbage collection can remove the same entry concurrently.
 /// </summary>
 internal sealed record ForgetRepair : MetadataCommand<bool>
 {
@@ -139,7 +142,7 @@ internal sealed record AddPoolReleases : MetadataCommand<bool>
     }
 }
 
-/// <summary>Removes queued shard deletions, except those that have been queued again with another time.</summary>
+/// <summary>Removes queued shard deletions. A deletion is kept if it has since been queued again with a different timestamp.</summary>
 internal sealed record RemovePoolReleases : MetadataCommand<bool>
 {
     public required ImmutableArray<PoolRelease> Releases { get; init; }

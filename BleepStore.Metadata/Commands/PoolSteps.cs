@@ -7,8 +7,8 @@ namespace BleepStore.Metadata.Commands;
 internal static class PoolSteps
 {
     /// <summary>
-    /// Returns true if a segment is in the pool and its locator lacks the current epoch, the counter of pool changes that can require blobs to move. The epoch
-    /// is not read for a segment of another backend.
+    /// Returns true if a segment is stored in the disk pool and its locator (address) does not contain the pool's current epoch. The epoch
+    /// counts the pool changes that can require blobs to move. This method does not read the epoch for a segment in another backend.
     /// </summary>
     public static bool NeedsRepair(this IMetadataTransaction transaction, Segment segment)
         => segment.Backend == PoolRows.Backend && PoolRows.EpochOf(segment.Locator) is var epoch && (epoch == 0 || epoch != transaction.GetPoolEpoch());
@@ -24,7 +24,7 @@ internal static class PoolSteps
         }
     }
 
-    /// <summary>Deletes a blob's owner row and removes the blob from the repair queue.</summary>
+    /// <summary>Deletes a blob's owner row (<see cref="BlobOwner"/>) and removes the blob from the repair queue.</summary>
     public static void RemoveOwner(this IMetadataTransaction transaction, UInt128 blobId, string backend)
     {
         transaction.DeleteBlobOwner(blobId);

@@ -4,7 +4,9 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Restores snapshot rows into a new store and rebuilds the bucket counters and the owner rows, which map each blob to its object or part.</summary>
+/// <summary>
+/// Restores snapshot rows into a new store. Also rebuilds the bucket counters and the rows that map each blob to its object or part.
+/// </summary>
 public sealed record RestoreRows : MetadataCommand<bool>
 {
     public required ImmutableArray<SnapshotRow> Rows { get; init; }
@@ -81,7 +83,7 @@ public sealed record RestoreRows : MetadataCommand<bool>
 /// <summary>The new storage location of a blob.</summary>
 /// <param name="BlobId">The blob.</param>
 /// <param name="Backend">Name of the storage backend.</param>
-/// <param name="Locator">The backend-specific locator.</param>
+/// <param name="Locator">The blob's address within that backend.</param>
 /// <param name="StoredLength">The size at the backend in bytes.</param>
 public readonly record struct BlobPlace(UInt128 BlobId, string Backend, string Locator, long StoredLength);
 

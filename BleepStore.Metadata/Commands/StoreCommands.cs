@@ -19,8 +19,9 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     public ImmutableArray<(string UploadId, int PartNumber)> Parts { get; init; } = [];
 
     /// <summary>
-    /// The locators at which the blobs of <see cref="Parts"/> were deleted, or null if the storage never relocates blobs. A blob that has been
-    /// relocated since the caller read its part is queued again with its new locator.
+    /// The locators (storage addresses) from which the blobs of <see cref="Parts"/> were deleted, or null if the storage never relocates
+    /// blobs. A blob may have been relocated after the caller read its part. Such a blob is queued for deletion again, with its new
+    /// locator.
     /// </summary>
     internal ImmutableDictionary<UInt128, string>? DeletedLocators { get; init; }
 
@@ -253,8 +254,8 @@ public sealed record StartBoot : MetadataCommand<uint>
         transaction.PutBoot(new BootRecord(Node, boot, Swept: false));
         if (Server is not null)
         {
-            // Add this server to the list of running servers in the same transaction.
-            // Otherwise, another server could conclude that this server has stopped and delete its first blobs as orphans.
+            // Add this server to the list of running servers in the same transaction. Otherwise, another server could conclude that this
+            // server has stopped and delete this server's first blobs as unreferenced.
             transaction.PutServer(Server with { Boot = boot });
         }
 

@@ -11,8 +11,8 @@ internal static class TransactionSteps
         => transaction.FindBucket(name) is { } bucket && bucket.BucketId == bucketId ? bucket : null;
 
     /// <summary>
-    /// Links data to an object or part. Inline data is stored in the metadata itself; each blob gets a row that names its owner. A pool blob whose
-    /// locator lacks the current epoch is queued for repair.
+    /// Links data to an object or part. Inline data is stored in the metadata itself; each blob gets a row that names its owner. A blob in
+    /// the disk pool is also queued for repair if <see cref="PoolSteps.NeedsRepair"/> returns true for it.
     /// </summary>
     public static void AttachData(
         this IMetadataTransaction transaction, ImmutableArray<Segment> segments, ReadOnlyMemory<byte> inlineBody, BlobOwner owner)

@@ -126,7 +126,10 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
     /// <summary>The parts that the client listed, in ascending order.</summary>
     public required ImmutableArray<ManifestPart> Parts { get; init; }
 
-    /// <summary>The <see cref="DigestParts"/> value of the parts that the request validated. The command fails if any of those parts has changed.</summary>
+    /// <summary>
+    /// The <see cref="DigestParts"/> hash of the parts at the time that the request handler validated them. The command fails if any of
+    /// those parts has changed.
+    /// </summary>
     public required ReadOnlyMemory<byte> PartsDigest { get; init; }
 
     /// <summary>The SHA-256 of the client's part list. A retry with the same list returns the same result.</summary>

@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>A precondition on the current object, evaluated inside the transaction.</summary>
-/// <param name="IfMatch">The ETag (unquoted) the object must have, or <c>*</c> for any object; null for no such condition.</param>
-/// <param name="IfNoneMatch">True when no object may exist (<c>If-None-Match: *</c>).</param>
+/// <param name="IfMatch">The unquoted ETag that the object must have, <c>*</c> for any ETag, or null for no condition.</param>
+/// <param name="IfNoneMatch">True if the object must not exist (<c>If-None-Match: *</c>).</param>
 public sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
 {
     /// <summary>No condition.</summary>

@@ -78,7 +78,7 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     }
 
     /// <summary>Blocks until more commands have arrived, a batch is full, the queue is closed or the timeout has passed.</summary>
-    /// <param name="count">The number of commands to wait for, in addition to those that are already queued.</param>
+    /// <param name="count">The number of new commands to wait for, in addition to those that are already queued.</param>
     public void WaitForMore(int count, int maxCount, long maxBytes, TimeSpan timeout)
     {
         lock (_gate)

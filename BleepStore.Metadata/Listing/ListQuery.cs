@@ -42,8 +42,8 @@ public sealed record UploadPage(
 /// <param name="Delimiter">The delimiter used to group keys into common prefixes, or empty for none.</param>
 /// <param name="KeyMarker">The key to start after.</param>
 /// <param name="VersionIdMarker">
-/// If set, also lists the versions of <paramref name="KeyMarker"/> that are older than the version with this id, even if that version was deleted. If
-/// the position of that version cannot be determined, the listing restarts at the key's newest version.
+/// If set, also lists the versions of <paramref name="KeyMarker"/> that are older than the version with this id. This works even if that
+/// version has been deleted. If the position of that version cannot be determined, the listing restarts at the key's newest version.
 /// </param>
 /// <param name="Limit">The maximum combined number of versions, delete markers and common prefixes.</param>
 public sealed record VersionListQuery(string Prefix, string Delimiter, string? KeyMarker, string? VersionIdMarker, int Limit);

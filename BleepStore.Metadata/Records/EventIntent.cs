@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>
 /// Describes the event that a command should publish. The request handler builds it from the bucket's notification rules. The store adds
-/// one row to the event queue per matching target and uses the change's order (its unique, increasing timestamp) as the S3 event sequencer.
+/// one row to the event queue for each matching target. The S3 event sequencer is the change's order, a unique and increasing timestamp.
 /// </summary>
 /// <param name="Id">Unique id of the event, the key for deduplication.</param>
 /// <param name="Type">Event type, e.g. <c>object.created</c>.</param>

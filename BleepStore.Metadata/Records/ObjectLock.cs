@@ -32,15 +32,18 @@ public sealed record ObjectLock(RetentionMode Mode = RetentionMode.None, DateTim
 
     /// <summary>Returns whether the version is protected from deletion. An unknown mode from a newer release is treated as compliance mode.</summary>
     /// <param name="now">The command's timestamp.</param>
-    /// <param name="bypassesGovernance">Whether the caller requested, and is authorized, to bypass governance retention.</param>
+    /// <param name="bypassesGovernance">True if the caller asked to bypass governance retention and is authorized to do so.</param>
     public bool ForbidsRemoval(DateTimeOffset now, bool bypassesGovernance)
         => LegalHold == LegalHold.On || (IsRetained(now) && !(Mode == RetentionMode.Governance && bypassesGovernance));
 
-    /// <summary>Returns whether a retention change is allowed. Active retention can only be extended, unless governance is bypassed.</summary>
+    /// <summary>
+    /// Returns whether a retention change is allowed. Active retention can normally only be extended. In governance mode, a caller that
+    /// bypasses governance can make any change.
+    /// </summary>
     /// <param name="mode">The requested mode.</param>
     /// <param name="retainUntil">The requested end date.</param>
     /// <param name="now">The command's timestamp.</param>
-    /// <param name="bypassesGovernance">Whether the caller requested, and is authorized, to bypass governance retention.</param>
+    /// <param name="bypassesGovernance">True if the caller asked to bypass governance retention and is authorized to do so.</param>
     public bool AllowsRetention(RetentionMode mode, DateTimeOffset retainUntil, DateTimeOffset now, bool bypassesGovernance)
         => !IsRetained(now)
             || (mode == Mode && retainUntil >= RetainUntil)

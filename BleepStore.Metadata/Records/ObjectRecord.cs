@@ -85,8 +85,8 @@ public sealed record ObjectRecord
     public EncryptionRecord? Encryption { get; init; }
 
     /// <summary>
-    /// Digests of what <c>bleepstore import</c> last wrote to this version, so that a later run can recognize local changes. Null for a
-    /// version that was written locally. Only the S3 layer interprets the value.
+    /// Digests of the values that <c>bleepstore import</c> last wrote to this version. A later import uses them to recognize local changes.
+    /// Null for a version that was written locally. Only the S3 layer interprets the value.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? ImportMark { get; init; }

@@ -9,9 +9,9 @@ namespace BleepStore.Metadata.Records;
 internal readonly record struct PoolRelease(string Name, long Length, DateTimeOffset Time);
 
 /// <summary>
-/// The names and values of the store properties that hold the state of the disk pool. They are persisted. A pool locator starts with <c>epoch:revision:</c>,
-/// and the metadata does not interpret the rest. The epoch counts the pool changes that can require blobs to move. The revision counts the changes to the
-/// locator.
+/// Defines the names and value formats of the store properties that hold the disk pool's state. These names and formats are persisted. A
+/// blob's locator (its address in the pool) starts with <c>epoch:revision:</c>, and the metadata layer does not interpret the rest. The
+/// epoch counts the pool changes that can require blobs to move. The revision counts the changes to the locator.
 /// </summary>
 internal static class PoolRows
 {

@@ -20,8 +20,8 @@ public enum SegmentKind
 public sealed record Segment(SegmentKind Kind, UInt128 BlobId, string Backend, string Locator, long Length, long StoredLength)
 {
     /// <summary>
-    /// The key derivation salt, followed by a value that detects a wrong encryption key. After a bucket restore, the original blob ID is
-    /// appended. Empty if the segment is unencrypted.
+    /// The key derivation salt, followed by a value that detects a wrong encryption key. If a bucket restore wrote the segment, the
+    /// original blob ID follows those two values. Empty if the segment is unencrypted.
     /// </summary>
     public ReadOnlyMemory<byte> KeySalt { get; init; }
 }

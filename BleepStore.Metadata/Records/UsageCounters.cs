@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>Counts the noncurrent versions and open uploads of a bucket, which <see cref="BucketCounters"/> leaves out.</summary>
+/// <summary>Counts a bucket's noncurrent versions and open uploads. <see cref="BucketCounters"/> does not include these counts.</summary>
 /// <param name="Cursor">The last row counted by a scan that is in progress, or null if the counters cover the whole bucket.</param>
 internal sealed record UsageCounters(long NoncurrentVersions = 0, long Uploads = 0, long UploadBytes = 0, UsageCursor? Cursor = null)
 {
@@ -8,11 +8,14 @@ internal sealed record UsageCounters(long NoncurrentVersions = 0, long Uploads =
     public UsageCounters Plus(UsageCounters other)
         => this with { NoncurrentVersions = NoncurrentVersions + other.NoncurrentVersions, Uploads = Uploads + other.Uploads, UploadBytes = UploadBytes + other.UploadBytes };
 
-    /// <summary>Returns whether the counters include this version's position. If not, the scan counts the version when it gets there.</summary>
+    /// <summary>
+    /// Returns whether the counting scan has already passed this version's position. If not, the scan counts the version when it gets
+    /// there.
+    /// </summary>
     public bool Covers(ObjectRecord version)
         => Cursor is not { UploadId: null } cursor || (version.Key == cursor.Key ? version.Order >= cursor.Order : KeyOrder.Compare(version.Key, cursor.Key) < 0);
 
-    /// <summary>Returns whether the counters include this upload's position.</summary>
+    /// <summary>Returns whether the counting scan has already passed this upload's position.</summary>
     public bool Covers(UploadRecord upload)
         => Cursor is null || (Cursor.UploadId is { } uploadId
             && (upload.Key == Cursor.Key ? KeyOrder.Compare(upload.UploadId, uploadId) : KeyOrder.Compare(upload.Key, Cursor.Key)) <= 0);

@@ -51,7 +51,9 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
     };
 }
 
-/// <summary>The highest version timestamp (order) and bucket id. They keep a restored store from reusing either.</summary>
+/// <summary>
+/// The highest version timestamp (order) and bucket id. A restored store continues above these values, so that it never reuses one.
+/// </summary>
 /// <param name="LastOrder">The highest <see cref="ObjectRecord.Order"/> of any version.</param>
 /// <param name="LastBucketId">Largest bucket id.</param>
 public sealed record SnapshotNumbers(long LastOrder, long LastBucketId);

@@ -199,8 +199,8 @@ public static class SnapshotRows
         }
     }
 
-    // Reads object data that is stored in the metadata. Missing data is corruption but does not fail the snapshot. It is reported when the object is
-    // read, in both the original and the restored store.
+    // Reads object data that is stored in the metadata. Missing data is corruption but does not fail the snapshot. Both the original and
+    // the restored store report the corruption when the object is read.
     private static async ValueTask<ReadOnlyMemory<byte>> ReadInlineAsync(
         IMetadataStore snapshot, System.Collections.Immutable.ImmutableArray<Segment> segments, CancellationToken cancellationToken)
         => segments.FirstOrDefault(segment => segment.Kind == SegmentKind.Inline) is { } inline
