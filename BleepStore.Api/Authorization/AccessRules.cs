@@ -44,9 +44,9 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             : Decide(request, access, identityDecision, bucketDecision);
     }
 
-    // Returns true if the bucket policy grants access to the session's own ARN. Session policies limit grants to a role or user, but not
-    // grants to the session itself. A session from GetSessionToken (SessionKind.Own) shares its user's ARN, so the result is false for such
-    // a session.
+    // Returns true if the bucket policy grants access to the session's own ARN. Session policies limit the permissions that are granted to
+    // the underlying role or user, but not those that are granted directly to the session. A session from GetSessionToken (SessionKind.Own)
+    // has the same ARN as its user, so this method returns false for such a session.
     private static bool IsGrantedToSession(Caller caller, BucketAccess access, PolicyRequest policyRequest)
         => caller is Caller.Account { Session.Kind: not SessionKind.Own }
             && access.Policy is { } policy

@@ -16,7 +16,8 @@ namespace BleepStore.Api.Authorization;
 internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 {
     /// <summary>
-    /// Authorizes a request and returns the records that were loaded. If authorization fails, returns an error together with the bucket record, if one was found.
+    /// Authorizes a request and returns the bucket and object records that were loaded for it. If authorization fails, returns an error
+    /// together with the bucket record, if one was found.
     /// </summary>
     public async ValueTask<(AuthorizedRecords Records, S3Error? Refusal)> AuthorizeAsync(
         VerifiedRequest request, S3OperationDefinition definition, CancellationToken cancellationToken)
@@ -97,8 +98,9 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         => rules.IsAllowedAsync(new AuthorizationRequest(request, definition, requirement, bucket, Object: null), cancellationToken);
 
     /// <summary>
-    /// Returns the caller's account ID if the caller may overwrite or delete only that account's objects, or null if there is no
-    /// such restriction. A bucket ACL's WRITE grant covers only new objects and the grantee's own objects:
+    /// Determines whose existing objects the caller may overwrite or delete. If the caller is limited to objects that its own account owns,
+    /// returns the ID of that account. Otherwise, returns null. The limit applies when the caller's write access comes only from a WRITE
+    /// grant in the bucket ACL. Such a grant does not cover objects that other accounts own. See
     /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
     /// </summary>
     public ValueTask<string?> FindRequiredOwnerAsync(

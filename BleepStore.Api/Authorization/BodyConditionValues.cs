@@ -10,7 +10,7 @@ internal sealed record BodyConditionValues
 {
     private static readonly BodyConditionValues Empty = new();
 
-    /// <summary>Tags of PutObjectTagging; null in other documents.</summary>
+    /// <summary>The tags in a PutObjectTagging body, or null for any other body.</summary>
     public ImmutableArray<KeyValuePair<string, string>>? Tags { get; private init; }
 
     public string? LocationConstraint { get; private init; }

@@ -11,7 +11,10 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
 {
     public static readonly PrincipalPolicies None = new([]);
 
-    /// <summary>The access key's own policy, if any. Whatever it does not allow is denied, even if a resource policy allows it.</summary>
+    /// <summary>
+    /// The access key's own policy, if any. An action that this policy does not allow is denied, even if a resource policy allows the
+    /// action.
+    /// </summary>
     public PolicyDocument? Key { get; init; }
 
     /// <summary>Returns the combined decision of the key, identity and session policies.</summary>

@@ -105,8 +105,8 @@ internal sealed class AwsCredentials
         private readonly CredentialSource<ImmutableCredentials> _source;
         private AWSCredentials? _provider;
 
-        // The constructor of the instance role provider sends blocking requests. Call it through Task.Run, so that the timeout still
-        // applies.
+        // The constructor of the instance role provider sends blocking requests. Call the constructor through Task.Run so that the timeout
+        // still applies.
         public Renewing(string origin, Func<AWSCredentials> create) => _source = new CredentialSource<ImmutableCredentials>(
             $"AWS credentials for {origin}",
             async token => await (_provider ??= await Task.Run(create, token)).GetCredentialsAsync(),

@@ -35,8 +35,8 @@ internal sealed class AwsRoleClients(string? region, string? stsEndpoint)
         }
     }
 
-    // Register only the SSO clients in the SDK's client registry. An STS client needs the role's source credentials, and the registry does
-    // not pass those credentials to the factories that create clients.
+    // Register only the SSO clients in the SDK's client registry. An STS client cannot be registered there: it needs the role's source
+    // credentials, and the registry does not pass those credentials to its client factories.
     private static void RegisterSsoClients()
     {
         GlobalRuntimeDependencyRegistry.Instance.RegisterSSOClient(
@@ -79,8 +79,8 @@ internal sealed class AwsRoleClients(string? region, string? stsEndpoint)
     {
         protected override async Task<CredentialsRefreshState> GenerateNewCredentialsAsync()
         {
-            // Give the STS client fixed keys instead of the source provider.
-            // The client could call that provider's synchronous methods, which use the SDK's default clients.
+            // Give the STS client fixed keys instead of the source provider. If the client had the provider, it could call the provider's
+            // synchronous methods, and those methods use the SDK's default clients.
             var source = await SourceCredentials.GetCredentialsAsync();
             using var sts = clients.CreateSts(AwsCredentials.FromKeys(source.AccessKey, source.SecretKey, source.UseToken ? source.Token : null)!);
             var assumed = await ((ICoreAmazonSTS)sts).CredentialsFromAssumeRoleAuthenticationAsync(RoleArn, RoleSessionName, Options);

@@ -2,8 +2,8 @@ namespace BleepStore.Api.CloudCredentials;
 
 /// <summary>
 /// Thrown when credentials cannot be obtained. It derives from <see cref="IOException"/> so that metadata engines and storage backends
-/// treat it as an outage and fail only the current request. It has no inner exception, because the engines and backends would report that
-/// exception's message instead of this one.
+/// treat it as an outage and fail only the current request. It has no inner exception, because the engines and backends would report the
+/// inner message instead of this exception's message.
 /// </summary>
 internal sealed class CloudCredentialsException(string message) : IOException(message)
 {

@@ -23,7 +23,9 @@ internal sealed class CredentialSource<T>(string description, Func<CancellationT
     private Task<T>? _previous;
     private long _completedAt;
 
-    /// <summary>Returns current credentials. Canceling does not cancel the call that other callers share.</summary>
+    /// <summary>
+    /// Returns current credentials. Cancellation ends only this caller's wait. The provider call continues, because other callers share it.
+    /// </summary>
     /// <exception cref="CloudCredentialsException">The provider failed or timed out.</exception>
     public Task<T> GetAsync(CancellationToken cancellationToken)
     {

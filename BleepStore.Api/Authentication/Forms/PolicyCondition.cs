@@ -11,7 +11,10 @@ internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value
     /// <summary>False if the field name lacks its dollar sign, in which case the condition always fails.</summary>
     public bool ReferencesField { get; init; } = true;
 
-    /// <summary>The condition's original JSON, for error messages. Null for the {"field": "value"} syntax, which S3's messages rewrite as an array.</summary>
+    /// <summary>
+    /// The condition's original JSON, for error messages. Null for the {"field": "value"} syntax, because S3's error messages show such a
+    /// condition in the array syntax.
+    /// </summary>
     public string? Text { get; init; }
 
     /// <summary>Evaluates the condition. A missing field never matches, even with an empty prefix.</summary>

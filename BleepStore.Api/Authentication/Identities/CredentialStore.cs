@@ -48,7 +48,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
             AccountId = account,
             PrincipalId = principal,
             DisplayName = request.DisplayName ?? existing?.DisplayName ?? accessKey,
-            // If the principal is the account itself, the new key gets full access. An operator can then rotate keys by replacing the
+            // If the principal is the account itself, the new key gets full access to the account. This lets an operator replace the
             // account's original key with the new one.
             IsAccountRoot = principal == account,
             Origin = CredentialOrigin.Admin,

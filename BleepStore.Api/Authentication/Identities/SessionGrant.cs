@@ -17,7 +17,10 @@ internal sealed record SessionGrant(string AccessKey, string Secret, string Acco
     /// <summary>The principal's unique ID, so that a recreated user or role does not inherit old sessions. Empty for an account root.</summary>
     public required string PrincipalId { get; init; }
 
-    /// <summary>The long-term key that requested the session, directly or through other sessions. Null for web identity sessions.</summary>
+    /// <summary>
+    /// The long-term access key that was used to create the session, either directly or through a chain of sessions. Null for web identity
+    /// sessions.
+    /// </summary>
     public string? ParentAccessKey { get; init; }
 
     /// <summary>The <see cref="SourceKey.Fingerprint"/> of the parent key when the session was issued.</summary>

@@ -36,7 +36,10 @@ internal abstract record Caller
         /// <summary>The ARN of the account root, user or session.</summary>
         public string Arn { get => field ?? IdentityArn.ForRoot(AccountNumber); init; }
 
-        /// <summary>Unique id of the principal: the account number for its root, <c>AIDA…</c> for a user, <c>AROA…:session</c> for a role.</summary>
+        /// <summary>
+        /// The principal's unique ID: the account number for an account root, <c>AIDA…</c> for a user, or <c>AROA…:session</c> for a role
+        /// session.
+        /// </summary>
         public string PrincipalId { get => field ?? AccountNumber; init; }
 
         /// <summary>The user name, or null for account roots and role sessions.</summary>
@@ -52,7 +55,7 @@ internal abstract record Caller
         public CallerSession? Session { get; init; }
 
         /// <summary>
-        /// The long-term access key that signed the request or, for temporary credentials, that was used to create the session. Null for
+        /// The long-term access key that signed the request. For temporary credentials, this is the key that created the session. Null for
         /// web identity sessions.
         /// </summary>
         public SourceKey? SourceKey { get; init; }

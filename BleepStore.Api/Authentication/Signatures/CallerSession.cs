@@ -6,13 +6,13 @@ namespace BleepStore.Api.Authentication.Signatures;
 /// <summary>The STS action that issued temporary credentials. The numeric values are stored in tokens.</summary>
 internal enum SessionKind
 {
-    /// <summary>GetSessionToken, or MinIO's AssumeRole without a role: the caller's own permissions.</summary>
+    /// <summary>Issued by GetSessionToken, or by MinIO's AssumeRole without a role. The session has the caller's own permissions.</summary>
     Own = 1,
 
-    /// <summary>AssumeRole: the role's permissions.</summary>
+    /// <summary>Issued by AssumeRole. The session has the role's permissions.</summary>
     Role = 2,
 
-    /// <summary>GetFederationToken: the caller's permissions, limited by the session policies.</summary>
+    /// <summary>Issued by GetFederationToken. The session has the caller's permissions, limited by the session policies.</summary>
     Federated = 3,
 }
 
@@ -26,7 +26,10 @@ internal sealed record CallerSession(SessionKind Kind, string Name, DateTimeOffs
     /// <summary>The assumed role's ARN, if any.</summary>
     public string? RoleArn { get; init; }
 
-    /// <summary>Optional session policies. At least one must allow an action, in addition to the principal's own policies.</summary>
+    /// <summary>
+    /// Optional session policies. If they are present, an action must be allowed both by a session policy and by the principal's own
+    /// policies.
+    /// </summary>
     public ImmutableArray<string>? Policies { get; init; }
 
     /// <summary>The session's tags: <c>aws:PrincipalTag</c>.</summary>

@@ -80,8 +80,8 @@ internal interface ICredentialLookup
     ValueTask<Credential?> FindAsync(string accessKey, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Returns the credential in a session token, or null if the session's principal, or the access key that created the session, is no
-    /// longer valid.
+    /// Returns the credential that a session token contains. Returns null if the session's principal is no longer valid, or if the access
+    /// key that created the session is no longer valid.
     /// </summary>
     /// <exception cref="S3Exception">InvalidToken if the token belongs to another store or access key. ExpiredToken if it has expired.</exception>
     ValueTask<Credential?> FindSessionAsync(string accessKey, string token, CancellationToken cancellationToken)

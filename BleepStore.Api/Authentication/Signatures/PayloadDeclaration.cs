@@ -28,8 +28,8 @@ internal readonly record struct PayloadDeclaration
     public required string Text { get; init; }
 
     /// <summary>
-    /// Returns true if the header may be omitted from the signed header list. Only <c>x-amz-content-sha256</c> may be omitted, because its value is
-    /// already in the canonical request. If the value is <c>STREAMING-*</c>, the header must be listed anyway.
+    /// Returns true if the header may be omitted from the signed header list. Only <c>x-amz-content-sha256</c> may be omitted, because its
+    /// value is already in the canonical request. However, even that header must be listed if its value is <c>STREAMING-*</c>.
     /// </summary>
     public static bool NeedsNoSignature(KeyValuePair<string, StringValues> header)
         => header.Key.Equals(HeaderName, StringComparison.OrdinalIgnoreCase)

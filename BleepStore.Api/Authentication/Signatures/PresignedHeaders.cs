@@ -5,8 +5,9 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Copies ("promotes") query parameters of a presigned URL into the request headers. SDKs move signed headers into the query so that the URL's user need not
-/// send them. Signature verification, routing, policies and handlers treat promoted parameters as ordinary headers.
+/// Copies ("promotes") query parameters of a presigned URL into the request headers. SDKs move signed headers into the query so that the
+/// client that uses the URL does not have to send them. Signature verification, routing, policies and handlers treat promoted parameters as
+/// ordinary headers.
 /// </summary>
 internal static class PresignedHeaders
 {
@@ -49,8 +50,9 @@ internal static class PresignedHeaders
         HashSet<string>? added = null;
         foreach (var parameter in query.Parameters)
         {
-            // If a header and a query parameter have the same name, the header wins only if it is signed. An unsigned header must not
-            // override a signed parameter. Unsigned x-amz-* headers are still kept, so that signature verification can reject them.
+            // If a header and a query parameter have the same name, the header wins only if it is signed, because an unsigned header must
+            // not override a signed parameter. The exception is an unsigned x-amz-* header: it is kept so that signature verification can
+            // reject it.
             var isSigned = IsListed(signed, parameter.Name);
             if (!(isSigned ? !ExcludedHeaders.Contains(parameter.Name) : IsHeader(parameter.Name) && !SignedOnlyHeaders.Contains(parameter.Name))
                 || (signed is null && parameter.Name == "Expires")

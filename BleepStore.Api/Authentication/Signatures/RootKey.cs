@@ -8,8 +8,8 @@ namespace BleepStore.Api.Authentication.Signatures;
 internal sealed class RootKeyException(string message, Exception? innerException = null) : Exception(message, innerException);
 
 /// <summary>
-/// The AES-256-GCM key that wraps (encrypts) all secrets and data keys at rest. It also holds the previous root keys, which are used only for unwrapping.
-/// Key material is exported only by <see cref="ToHex"/>, for example to <see cref="RootKeyFile"/>. Thread-safe.
+/// The AES-256-GCM key that wraps (encrypts) all secrets and data keys at rest. This class also holds the previous root keys, which are
+/// used only for unwrapping. Key material is exported only by <see cref="ToHex"/>, for example to <see cref="RootKeyFile"/>. Thread-safe.
 /// </summary>
 internal sealed class RootKey
 {

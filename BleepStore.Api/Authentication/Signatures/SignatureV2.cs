@@ -163,7 +163,7 @@ internal static class SignatureV2
 
         if (isPresigned)
         {
-            // Clients that presign put the x-amz-* headers they signed into the URL.
+            // When a client presigns a URL, it puts the signed x-amz-* headers into the query string.
             foreach (var parameter in request.Query.Parameters)
             {
                 if (parameter.Name.StartsWith("x-amz-", StringComparison.OrdinalIgnoreCase))

@@ -29,7 +29,8 @@ internal static class SignatureV4
             .With("CanonicalRequestBytes", SpacedHex(canonical.Written)));
     }
 
-    // Tries variants that the client may have signed: the host before proxying, and other header encodings.
+    // Tries other forms of the request that the client may have signed: with the host name that it used before a proxy rewrote it, and with
+    // other encodings of the header values.
     private static bool MatchesOtherForm(
         IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, ReadOnlySpan<byte> signingKey, ReadOnlySpan<byte> canonicalRequest)
     {

@@ -22,8 +22,8 @@ internal sealed record SourceKey(string AccessKey, DateTimeOffset CreatedAt, str
     }
 
     /// <summary>
-    /// Returns whether the session was created with this key's current secret. Tokens from earlier releases have no
-    /// fingerprint. They match if they were issued at or after <see cref="CreatedAt"/>.
+    /// Returns whether the session was created with this key's current secret. Tokens from earlier releases have no fingerprint. Such a
+    /// token matches if it was issued at or after <see cref="CreatedAt"/>.
     /// </summary>
     public bool Issued(CallerSession session, string? fingerprint)
         => fingerprint is null ? session.IssuedAt.ToUnixTimeSeconds() >= CreatedAt.ToUnixTimeSeconds() : fingerprint == Fingerprint;

@@ -163,8 +163,8 @@ internal sealed partial class VerifiedRequest
             SignatureV2.Check(request, claim, credential.Secret);
             var payload = PayloadDeclaration.ForV2OrAnonymous(request, claim.IsPresigned);
 
-            // Reject SigV2 headers only after verifying them, so that an invalid signature gets the same error as in AWS regions that still
-            // support SigV2.
+            // Reject a SigV2 Authorization header only after verifying its signature. An invalid signature then gets the same error as in
+            // the AWS regions that still support SigV2.
             if (!claim.IsPresigned && options.SignatureV2 != SignatureV2Mode.All)
             {
                 throw AuthMechanisms.NotSupported();

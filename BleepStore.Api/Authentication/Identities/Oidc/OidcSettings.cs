@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>Exceptions to the rule that OIDC providers must use HTTPS and public addresses.</summary>
-/// <param name="RootAccountId">The operator's account. Its providers may use private addresses, and HTTP on loopback.</param>
+/// <param name="RootAccountId">The operator's account. Its providers may use private addresses. They may also use HTTP if the host is a
+/// loopback address.</param>
 /// <param name="TrustedHosts">Hosts that may use HTTP and private addresses for any account.</param>
 internal sealed record OidcSettings(string RootAccountId, ImmutableArray<string> TrustedHosts)
 {
