@@ -7,12 +7,14 @@ namespace BleepStore.Api.Pipeline;
 /// the connection cannot be reused (RFC 9110, section 10.1.1).
 /// </summary>
 /// <remarks>
-/// Kestrel would keep the connection open and read the next request as the missing body. Kestrel also omits the 100 for an empty body,
-/// which makes botocore misread the next response and time out.
+/// Without this class, Kestrel would keep the connection open and read the next request as the missing body. Kestrel also omits the 100 for
+/// an empty body, which makes botocore misread the next response and time out.
 /// </remarks>
 internal static class ExpectContinue
 {
-    /// <summary>Call before reading the request body.</summary>
+    /// <summary>
+    /// Arranges for the connection to be closed if no 100 response is sent. Call this method before reading the request body.
+    /// </summary>
     public static void Guard(HttpContext context)
     {
         if (!HttpProtocol.IsHttp11(context.Request.Protocol)

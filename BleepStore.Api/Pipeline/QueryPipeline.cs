@@ -39,7 +39,7 @@ internal sealed partial class QueryPipeline(
     private readonly IRequestObserver[] _observers = [.. observers];
     private readonly RequestIds _requestIds = new();
 
-    /// <summary>Returns true for a URL-encoded form posted to the root, which no S3 operation uses.</summary>
+    /// <summary>Returns true if the request posts a URL-encoded form to the root path. No S3 operation uses such a request.</summary>
     public bool CanHandle(HttpContext context)
         => HttpMethods.IsPost(context.Request.Method)
             && context.Request.Path == "/"
@@ -104,7 +104,7 @@ internal sealed partial class QueryPipeline(
             return QueryErrors.NotImplemented.WithMessage("SAML is not supported. Use AssumeRoleWithWebIdentity, or AssumeRole with an access key.");
         }
 
-        // Only STS has unsigned actions. Any signature on them is ignored.
+        // Only STS has unsigned actions. If a request for such an action has a signature, the signature is ignored.
         var (service, caller) = IsUnsigned(form["Action"])
             ? (QueryService.Sts, Caller.Anonymous.Instance)
             : await VerifyAsync(incoming, body, cancellationToken);

@@ -12,7 +12,9 @@ internal static class RequestTracing
     /// <summary>Whether a trace listener is attached.</summary>
     public static bool IsEnabled => Source.HasListeners();
 
-    /// <summary>Names the ASP.NET Core request span, which has no route name because endpoint routing is not used.</summary>
+    /// <summary>
+    /// Names the ASP.NET Core request span. The server does not use endpoint routing, so ASP.NET Core cannot name the span after a route.
+    /// </summary>
     /// <param name="name">A low-cardinality name, such as an operation or route template.</param>
     public static void SetName(string name)
     {
@@ -22,7 +24,9 @@ internal static class RequestTracing
         }
     }
 
-    /// <summary>Excludes the current request and its child calls from tracing. Used for frequent probes.</summary>
+    /// <summary>
+    /// Excludes the current request and its child calls from tracing. Used for requests that arrive frequently, such as health probes.
+    /// </summary>
     public static void Suppress()
     {
         if (Activity.Current is { Kind: ActivityKind.Server } request)

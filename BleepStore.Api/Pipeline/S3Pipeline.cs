@@ -167,8 +167,9 @@ internal sealed partial class S3Pipeline(
         await FlushQueuedWritesAsync(definition, cancellationToken);
         if (!definition.TakesBody)
         {
-            // Register as a reader, so that garbage collection keeps the data that this request reads. For a request with a body, the handler
-            // registers after receiving the body, so that a slow upload does not delay garbage collection.
+            // Register as a reader, so that garbage collection keeps the data that this request reads. If the request has a body, its
+            // handler registers instead, and does so only after receiving the body. A slow upload therefore does not delay garbage
+            // collection.
             exchange.Reader = readers.Enter(metadata.PublishedSequence);
         }
 
@@ -343,7 +344,7 @@ internal sealed class Exchange(HttpContext context, string requestId)
     /// <summary>The request's part of the memory budget, or null if it needs none.</summary>
     public MemoryBudget.Reservation? Memory { get; set; }
 
-    /// <summary>Replaces the request body while the request holds <see cref="Memory"/>.</summary>
+    /// <summary>The stream that the handler reads instead of the raw body while the request holds <see cref="Memory"/>.</summary>
     public SlowBodyGuard? GuardedBody { get; set; }
 
     /// <summary>Releases everything that the request holds.</summary>

@@ -11,17 +11,20 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
 {
     private const int FirstBytes = 64 * 1024;
 
-    // Data is stored in 64 KiB blocks. Handing data to the socket thread costs as much as reading one block, so send two blocks per flush.
+    // Data is stored in 64 KiB blocks. Each flush hands data to the socket thread, which costs as much as reading one block. To reduce that
+    // cost, send two blocks per flush.
     private const int ChunkBytes = 128 * 1024;
 
     /// <summary>
-    /// The interval between keep-alive spaces during slow CopyObject and CompleteMultipartUpload requests. AWS sends such spaces too.
+    /// The interval at which the server sends a space to keep the connection alive during a slow CopyObject or CompleteMultipartUpload
+    /// request. AWS does the same.
     /// </summary>
     internal TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Writes a response and returns the response that was actually sent, which differs if the response was deferred or the first read of object data
-    /// failed. If a failure occurs after the headers are sent, this method throws and the caller must abort the connection.
+    /// Writes a response and returns the response that was actually sent. The two differ if the given response is a placeholder for an
+    /// operation that is still running, or if the first read of object data fails. If a failure occurs after the headers are sent, this
+    /// method throws and the caller must abort the connection.
     /// </summary>
     public async ValueTask<S3Response> WriteAsync(HttpContext context, Exchange exchange, S3Response response)
     {
@@ -235,8 +238,8 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
         }
         finally
         {
-            // A disconnect cancels the deferred operation. Wait for it to end, because the data it reads must stay protected from garbage
-            // collection until then.
+            // A disconnect cancels the deferred operation. Wait for the operation to end, because the data that it reads must stay
+            // protected from garbage collection until then.
             await ((Task)deferred).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -8,8 +8,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// Matches requests to operation definitions. An unhandled subresource returns 501 and never falls through to the plain bucket or object
-/// operation, so that <c>DELETE /bucket?policy</c> cannot delete the bucket.
+/// Matches requests to operation definitions. A request for an unhandled subresource gets a 501 response. It never falls through to the
+/// plain bucket or object operation, so <c>DELETE /bucket?policy</c> cannot delete the bucket.
 /// </summary>
 internal sealed class S3Router
 {

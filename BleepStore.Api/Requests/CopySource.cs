@@ -72,7 +72,7 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
     // Header values were decoded as UTF-8. Convert non-ASCII text back to one character per byte before percent-decoding.
     private static string ToLatin1(string text) => Ascii.IsValid(text) ? text : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
-    // Strips the scheme and host from a source that is a URL of this server. A URL of any other host is left as it is, and is then rejected
+    // If the source is a URL of this server, strips the scheme and host. A URL with any other host is left unchanged and is later rejected
     // as an invalid bucket name.
     private static string WithoutEndpoint(string source, IncomingRequest request)
         => source.Split('/', 4) is ["http:" or "https:", "", var host, var path]

@@ -17,8 +17,9 @@ internal static class ObjectVersions
     public const string ImportConfiguration = "import";
 
     /// <summary>
-    /// Returns true for the string <c>"null"</c> or an ID in this server's format. AWS also distinguishes malformed IDs from unknown ones.
-    /// Imported versions keep the IDs of their source, so an imported bucket accepts any format.
+    /// Returns true for the string <c>"null"</c> or an ID in this server's format. Like AWS, the server returns different errors for
+    /// malformed and unknown IDs. A bucket that was imported from another server accepts IDs in any format, because its versions keep their
+    /// original IDs.
     /// </summary>
     public static bool IsWellFormed(BucketRecord bucket, string versionId)
         => versionId == ObjectRecord.NullVersion || VersionIds.CouldBeGiven(versionId)

@@ -90,7 +90,10 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     /// <summary>Returns the required permissions. The caller must have all of them.</summary>
     public required Func<IncomingRequest, ImmutableArray<AccessRequirement>> Requirements { get; init; }
 
-    /// <summary>True if the operation creates, deletes or configures a bucket. Operations on objects appear only in the access log.</summary>
+    /// <summary>
+    /// True if the operation is recorded in the audit log, which covers operations that create, delete or configure a bucket. Operations on
+    /// objects appear only in the access log.
+    /// </summary>
     public bool IsAudited => Method is not ("GET" or "HEAD") && Resource != S3Resource.Object && Notification is null;
 
     /// <summary>True for the operations that count toward the listing rate limit.</summary>
@@ -174,7 +177,7 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     /// <summary>Whether the check is skipped on buckets without Object Lock.</summary>
     public bool RequiresObjectLock { get; init; }
 
-    /// <summary>Whether the permission sets an attribute, such as tags, on the object being created.</summary>
+    /// <summary>True if the permission is for setting an attribute, such as tags, on the object that is being created.</summary>
     public bool AppliesToNewObject { get; init; }
 
     /// <summary>

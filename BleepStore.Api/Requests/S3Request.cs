@@ -96,20 +96,24 @@ internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Obj
     /// <summary>The request body, if authorization required reading it.</summary>
     public ReadOnlyMemory<byte>? Document { get; init; }
 
-    /// <summary>The delete marker in place of <see cref="Object"/>.</summary>
+    /// <summary>Set instead of <see cref="Object"/> if the latest or requested version is a delete marker.</summary>
     public ObjectRecord? DeleteMarker { get; init; }
 
-    /// <summary>The delete marker in place of <see cref="SourceObject"/>.</summary>
+    /// <summary>Set instead of <see cref="SourceObject"/> if the copy source is a delete marker.</summary>
     public ObjectRecord? SourceDeleteMarker { get; init; }
 
     /// <summary>
-    /// The caller's account ID if write access comes only from the bucket ACL, which does not permit overwriting or deleting other accounts' objects.
+    /// If set, the request may overwrite or delete only objects that this account owns. It is set to the caller's account ID when the
+    /// caller's write access comes only from the bucket ACL.
     /// </summary>
     public string? RequiredOwnerId { get; init; }
 
     public static readonly AuthorizedRecords None = new(null, null, null, null);
 
-    /// <summary>Returns a copy with the target key's records. A null record, delete marker or owner ID keeps the existing value.</summary>
+    /// <summary>
+    /// Returns a copy with the target key's records. If the record, delete marker or owner ID argument is null, the corresponding property
+    /// keeps its value.
+    /// </summary>
     public AuthorizedRecords WithTarget(ObjectRecord? record, ReadOnlyMemory<byte>? inlineBody, ObjectRecord? marker, string? requiredOwnerId) => this with
     {
         Object = record ?? Object,

@@ -20,7 +20,9 @@ internal sealed class ConsoleAddresses(BleepStoreOptions options)
     /// <summary>Records the port that the admin listener is bound to.</summary>
     public void Bind(Uri? admin) => _adminPort = admin?.Port;
 
-    /// <summary>Given a request to S3, returns the console URL for the same client. Null if that client cannot reach the console.</summary>
+    /// <summary>
+    /// Returns the console URL for the client that sent the given S3 request, or null if that client cannot reach the console.
+    /// </summary>
     public string? PageFor(HttpRequest request)
     {
         if (!IsEnabled)

@@ -67,8 +67,8 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
         var names = new ArchiveNames();
         await using var archive = await ZipArchive.CreateAsync(output, ZipArchiveMode.Create, leaveOpen: true, entryNameEncoding: null, cancellationToken);
 
-        // A key that is not a valid ZIP entry name is renamed, and its new name can collide with another key. Add the valid keys first, so
-        // that they keep their names.
+        // A key that is not a valid ZIP entry name is renamed, and its new name can collide with another key. Add the keys that are valid
+        // entry names first, so that they keep their names.
         var files = keys.Select(key => (Key: key, Path: key.StartsWith(prefix, StringComparison.Ordinal) ? key[prefix.Length..] : key));
         foreach (var (key, path) in files.OrderBy(file => !ArchiveNames.IsSafe(file.Path)))
         {

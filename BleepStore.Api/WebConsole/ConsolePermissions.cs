@@ -12,9 +12,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Reports the caller's allowed operations and a bucket's usage, so that the console can hide unavailable actions. A caller without ListBuckets
-/// permission also gets the names of the buckets in which it can list a folder. The result is only a hint: each operation is still authorized
-/// when called.
+/// Reports the caller's allowed operations and a bucket's usage, so that the console can hide unavailable actions. If the caller lacks
+/// ListBuckets permission, the response also names the buckets in which the caller can list at least one folder. The result is only a hint:
+/// each operation is still authorized when called.
 /// </summary>
 internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders folders, IMetadataStore metadata)
 {

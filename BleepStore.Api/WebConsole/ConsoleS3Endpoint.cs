@@ -39,8 +39,8 @@ internal sealed class ConsoleS3Endpoint(BleepStoreOptions options, ConsoleAddres
     private bool IsWebIdentitySignIn(IHttpRequestFeature request) => options.Console.Oidc is not null && request is { Method: "POST", RawTarget: Prefix + "/" };
 
     // An operator may expose the console but keep the S3 port private. Require a signature here, so that public buckets do not become
-    // reachable through the console. The S3 pipeline verifies the signature later. Like that pipeline, this method matches the parameter
-    // name case-sensitively.
+    // reachable through the console. This method checks only that a signature is present; the S3 pipeline verifies it later. The parameter
+    // name is case-sensitive, as it is in that pipeline.
     private static bool IsSigned(HttpRequest request)
         => request.Headers.Authorization.Count > 0 || request.Query.Keys.Contains("X-Amz-Signature", StringComparer.Ordinal);
 }

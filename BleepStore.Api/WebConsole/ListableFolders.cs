@@ -15,7 +15,7 @@ internal sealed class ListableFolders(AccessRules rules, IPrincipalPolicies prin
 {
     private const int MaxCandidates = 1000;
 
-    /// <summary>Derives the request with which the console lists a folder.</summary>
+    /// <summary>Builds the request that the console would send to list a folder.</summary>
     public static VerifiedRequest ListRequest(VerifiedRequest request, string bucket, string prefix)
         => VerifiedRequest.Verifier.ForObject(request, bucket, key: null, new S3Query([new("prefix", prefix, HasValue: true), new("delimiter", "/", HasValue: true)]));
 
@@ -53,7 +53,7 @@ internal sealed class ListableFolders(AccessRules rules, IPrincipalPolicies prin
         var keys = new RequestConditionKeys(check, region, time.GetUtcNow());
         var request = new PolicyRequest(check.Requirement.Action, check.Resource, PolicyCallers.Of(check.Caller), keys);
 
-        // Deny statements count too, because "deny unless the prefix is like X" confines a caller to X.
+        // Take candidates from Deny statements too, because "deny unless the prefix is like X" confines a caller to X.
         return policies.Identity.Concat(policies.Session ?? []).Append(BucketAccess.ForBucket(check.Bucket!).Policy)
             .SelectMany(policy => policy?.Statements ?? [])
             .Where(statement => (statement with { Conditions = [] }).Match(request) != PrincipalMatch.None)

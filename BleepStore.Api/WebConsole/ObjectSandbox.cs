@@ -9,8 +9,8 @@ internal static partial class ObjectSandbox
     private const string DocumentPolicy = "sandbox allow-downloads; default-src 'none'; style-src 'unsafe-inline'; img-src data:";
 
     /// <summary>
-    /// The policy for PDF, audio and video. It has no sandbox, because some browsers' viewers do not work in one. These formats have no
-    /// access to the DOM.
+    /// The policy for PDF, audio and video. It omits the sandbox directive, because the built-in viewers of some browsers do not work in a
+    /// sandbox. These formats have no access to the DOM.
     /// </summary>
     private const string ViewerPolicy = "script-src 'none'; form-action 'none'";
 
@@ -36,13 +36,14 @@ internal static partial class ObjectSandbox
         }
     }
 
-    // The pattern must match the entire Content-Type value. A prefix match would be unsafe, because browsers use the last type in a list
-    // and render any type with a +xml suffix as a document.
+    // The pattern must match the entire Content-Type value. A prefix match would be unsafe for two reasons: browsers use the last type in a
+    // list, and they render any type with a +xml suffix as a document.
     [GeneratedRegex(@"\A(application/pdf|(audio|video)/[a-z0-9-]+)\z", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex ViewerType();
 
-    // Types that are served as plain text instead. Scripts, workers and style sheets are included because the console's Content Security
-    // Policy trusts them if they come from this origin. Multipart types are included because their parts can declare their own types.
+    // Objects with these content types are served as plain text. Scripts, workers and style sheets are included because the console's
+    // Content Security Policy trusts them if they come from this origin. Multipart types are included because their parts can declare their
+    // own types.
     [GeneratedRegex(
         "(java|ecma|j|live)script|text/css|multipart/",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,

@@ -4,8 +4,8 @@ using BleepStore.Api.Requests;
 namespace BleepStore.Api.Pipeline.Admission;
 
 /// <summary>
-/// Limits the memory that requests use for buffers. A request reserves all of its memory in one step and never waits for more, so requests cannot
-/// deadlock. Each tenant may reserve only a fraction of the memory that other tenants are not using. Thread-safe.
+/// Limits the memory that requests use for buffers. A request reserves all of its memory in one step and never waits for more, so requests
+/// cannot deadlock. Each <see cref="Tenant"/> may reserve only a fraction of the memory that other tenants are not using. Thread-safe.
 /// </summary>
 internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
 {
@@ -57,7 +57,10 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
         return WaitAsync(node, cancellationToken);
     }
 
-    /// <summary>Returns true if any waiting request belongs to this tenant, or to a tenant that has reserved less memory than this one.</summary>
+    /// <summary>
+    /// Returns true if a request from this tenant is waiting for memory. Also returns true if a request from another tenant is waiting and
+    /// that tenant has reserved less memory than this one.
+    /// </summary>
     public bool IsContended(Tenant tenant)
     {
         lock (_lock)
@@ -93,7 +96,8 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
         {
             _running.Return(tenant, bytes);
 
-            // Skip waiters that do not fit, so that a tenant at its limit does not delay the tenants behind it.
+            // Skip waiting requests that do not fit, so that a tenant at its limit does not delay other tenants that are later in the
+            // queue.
             for (var next = _queue.First; next is { } node;)
             {
                 next = node.Next;

@@ -21,7 +21,10 @@ internal sealed record RateLimitSettings(Rates Default, ImmutableArray<(string A
         => Accounts.Where(entry => AccountNumber.Identifies(entry.Account, accountId)).Select(entry => entry.Rates).FirstOrDefault(Default);
 }
 
-/// <summary>Limits each tenant's request rate with token buckets that hold one second of requests. Created only if a limit is configured.</summary>
+/// <summary>
+/// Limits the request rate of each <see cref="Tenant"/>. Each token bucket holds enough tokens for one second of requests. This class is
+/// instantiated only if a limit is configured.
+/// </summary>
 internal sealed class RateLimits : IDisposable
 {
     private readonly PartitionedRateLimiter<Partition> _limiter;

@@ -6,8 +6,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Pipeline.Admission;
 
 /// <summary>
-/// Fails a request whose body has almost stopped arriving, if other requests are waiting for the memory that it has
-/// reserved. Time spent waiting for the storage backend does not count against the client.
+/// Fails a request if its body has almost stopped arriving and other requests are waiting for the memory that it has reserved. Time spent
+/// waiting for the storage backend does not count against the client.
 /// </summary>
 internal sealed class SlowBodyGuard : ReadOnlyStream
 {

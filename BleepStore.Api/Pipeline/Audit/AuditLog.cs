@@ -47,7 +47,8 @@ internal sealed partial class AuditLog : IDisposable
 
     public void Dispose() => _limiter.Dispose();
 
-    // Query string syntax. Each value is truncated separately, so that a long value cannot push the others out of the record.
+    // Formats the details as a query string. Each value is truncated separately, so that a long value cannot push the others out of the
+    // record.
     private static string FormatDetails(AuditRecord record)
         => string.Join('&', record.Details.Where(detail => detail.Value is not null).Select(detail => $"{detail.Name}={FormatValue(detail.Value!)}"));
 

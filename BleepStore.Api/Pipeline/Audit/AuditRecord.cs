@@ -69,7 +69,9 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
         }
     }
 
-    /// <summary>Marks the record as a failed sign-in if the signature verifier rejected the credentials, as opposed to the request's syntax.</summary>
+    /// <summary>
+    /// Marks the record as a failed sign-in if the error rejects the credentials. Does nothing if the error is about the request's syntax.
+    /// </summary>
     public void SetRejection(S3Error error)
     {
         if (error.Status != StatusCodes.Status403Forbidden && error.Code != S3Errors.ExpiredToken.Code && error.Code != S3Errors.InvalidToken.Code)
@@ -82,7 +84,8 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
         AccessKey = claimed is not null && error.Code == S3Errors.InvalidAccessKeyId.Code ? Mask(claimed) : claimed;
     }
 
-    // Masks a rejected access key unless it has the format of a generated key, because the user may have entered a secret key by mistake.
+    // Masks a rejected access key, because the user may have entered a secret key by mistake. A value that has the format of a generated
+    // access key is left unmasked.
     private static string Mask(string accessKey)
         => accessKey.Length == GeneratedKeyLength && (accessKey.StartsWith("AKIA", StringComparison.Ordinal) || accessKey.StartsWith("ASIA", StringComparison.Ordinal))
             ? accessKey

@@ -17,7 +17,7 @@ internal sealed class FailedSignInLimiter(TimeProvider time, Action<long, string
     private readonly Lock _lock = new();
     private readonly Dictionary<string, (int Written, long Suppressed)> _sources = new(StringComparer.Ordinal);
 
-    // Ends the current one-minute window. Null if no window is open, so that an idle server runs no timer.
+    // Ends the current one-minute window. The field is null while no window is open, so an idle server runs no timer.
     private ITimer? _timer;
     private int _written;
     private long _suppressed;
@@ -56,8 +56,8 @@ internal sealed class FailedSignInLimiter(TimeProvider time, Action<long, string
         return new IPAddress(bytes) + "/64";
     }
 
-    // The timer reports the suppressed audit records. It must not inherit the log scope and trace of the request that started it, so do not
-    // let the execution context flow to it.
+    // The timer logs the number of suppressed audit records. That log entry must not inherit the log scope and trace of the request that
+    // started the timer, so suppress the flow of the execution context.
     private ITimer StartTimer()
     {
         using var flow = ExecutionContext.SuppressFlow();

@@ -10,7 +10,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.WebConsole.SignIn;
 
-/// <summary>Finds the console's roles that an ID token can assume. STS makes the same decision again when the browser assumes one.</summary>
+/// <summary>
+/// Finds which of the console's configured roles the holder of an ID token can assume. STS repeats the check when the browser assumes a
+/// role.
+/// </summary>
 internal sealed class OidcRoles(OidcSettings settings, IMetadataStore metadata, AccountDirectory accounts, WebIdentityActions sts)
 {
     private static readonly string[] NameClaims = ["preferred_username", "email", "sub"];
@@ -27,7 +30,7 @@ internal sealed class OidcRoles(OidcSettings settings, IMetadataStore metadata, 
 
     /// <summary>Verifies the token and returns the roles whose trust policies allow it, in the configured order.</summary>
     /// <param name="configured">Role ARNs, or role names in the root account.</param>
-    /// <exception cref="WebIdentityException">No role is allowed because the token is invalid or none of the roles exists.</exception>
+    /// <exception cref="WebIdentityException">The token is invalid, or none of the roles exists.</exception>
     public async Task<List<IdentityRecord>> ListAllowedAsync(IEnumerable<string> configured, WebIdentityToken token, IncomingRequest incoming, CancellationToken cancellationToken)
     {
         var name = SessionNameOf(token);
@@ -53,7 +56,8 @@ internal sealed class OidcRoles(OidcSettings settings, IMetadataStore metadata, 
             }
             catch (WebIdentityException e)
             {
-                // One account's missing provider registration must not block the roles of other accounts.
+                // Continue with the next role. The provider may be unregistered in this role's account but registered in another role's
+                // account.
                 error = e;
             }
         }

@@ -79,7 +79,8 @@ internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser pars
         var form = await ReadFormAsync(incoming, cancellationToken);
         var (code, verifier, nonce, redirectUri) = (Get(form, "code"), Get(form, "code_verifier"), Get(form, "nonce"), Get(form, "redirect_uri"));
 
-        // Accept only the console's redirect URI, so that the client secret cannot redeem codes issued to another application with the same client ID.
+        // Accept only the console's redirect URI. Another application may share the client ID, and this endpoint must not use the client
+        // secret to redeem that application's codes.
         if (!Uri.TryCreate(redirectUri, UriKind.Absolute, out var page) || !page.PathAndQuery.EndsWith(ConsolePages.Path, StringComparison.Ordinal))
         {
             throw new S3Exception(S3Errors.InvalidRequest.WithMessage($"redirect_uri must end with {ConsolePages.Path}."));

@@ -16,7 +16,7 @@ internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signature
     private const int MaxHeaderBytes = 8 * 1024;
     private const int MaxTrailerBytes = 16 * 1024;
 
-    // Data read past a chunk header needs an extra copy, so keep the buffer small. It grows only for long lines.
+    // Any data that this buffer receives after a chunk header must be copied again, so keep the buffer small. It grows only for long lines.
     private const int WindowBytes = 512;
 
     private readonly IncrementalHash? _chunkHash = signatures is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

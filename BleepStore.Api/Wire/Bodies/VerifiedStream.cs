@@ -16,7 +16,7 @@ internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, l
     /// <summary>The number of bytes read so far.</summary>
     public long Count { get; private set; }
 
-    /// <summary>The digests, once a read has returned 0; null before.</summary>
+    /// <summary>The digests, or null until a read has returned 0.</summary>
     public (byte[] Md5, BodyChecksum Checksum)? Result { get; private set; }
 
     /// <inheritdoc/>

@@ -6,9 +6,9 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Uses carry-less multiplication to reduce a long message to 16 bytes that have the same CRC remainder. Processes four 16-byte lanes at a
-/// time. Based on V. Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", Intel 2009. Bits are
-/// reflected, as described in the paper's section on bit order.
+/// Uses carry-less multiplication to reduce a long message to 16 bytes that have the same CRC remainder. Processes four 16-byte blocks
+/// ("lanes") at a time. Based on V. Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", Intel 2009.
+/// Bits are reflected, as described in the paper's section on bit order.
 /// </summary>
 internal sealed class CarrylessFolding
 {

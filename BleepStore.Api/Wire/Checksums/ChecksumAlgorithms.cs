@@ -102,7 +102,7 @@ internal static class ChecksumAlgorithms
         _ => throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Value for x-amz-checksum-type header is invalid.")),
     };
 
-    /// <summary>As in <c>x-amz-checksum-type</c> and XML.</summary>
+    /// <summary>Returns the type's name as it appears in <c>x-amz-checksum-type</c> and XML.</summary>
     public static string Name(this ChecksumType type) => type == ChecksumType.FullObject ? "FULL_OBJECT" : "COMPOSITE";
 
     /// <summary>Decodes a checksum. Returns null unless it is canonical Base64 of the correct length.</summary>

@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>A vector of 32-bit words with one lane per MD5 computation. Function names follow RFC 1321.</summary>
+/// <summary>
+/// A SIMD vector of 32-bit words. Each element ("lane") belongs to a separate MD5 computation. Function names follow RFC 1321.
+/// </summary>
 /// <typeparam name="TSelf">The implementing type.</typeparam>
 internal interface IMd5Lanes<TSelf>
     where TSelf : unmanaged, IMd5Lanes<TSelf>
@@ -21,7 +23,7 @@ internal interface IMd5Lanes<TSelf>
     /// <param name="words">Receives the 16 transposed words.</param>
     static abstract unsafe void Load(byte** blocks, Span<TSelf> words);
 
-    /// <summary>Modulo 2^32.</summary>
+    /// <summary>Adds the corresponding words modulo 2^32.</summary>
     static abstract TSelf operator +(TSelf left, TSelf right);
 
     /// <summary>Computes <c>(b AND c) OR (NOT b AND d)</c>.</summary>

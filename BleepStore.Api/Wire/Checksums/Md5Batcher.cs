@@ -5,8 +5,8 @@ namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
 /// Hashes several bodies at once with SIMD. A single MD5 is inherently sequential, but computing several in parallel, one per vector lane,
-/// takes only slightly longer than computing one. When active bodies outnumber CPUs, buffers wait briefly to fill a batch; otherwise they
-/// are hashed immediately.
+/// takes only slightly longer than computing one. When more bodies are being hashed than there are CPUs, each buffer waits briefly so that
+/// a batch can fill. Otherwise, buffers are hashed immediately.
 /// </summary>
 internal sealed class Md5Batcher
 {
@@ -16,7 +16,7 @@ internal sealed class Md5Batcher
     /// <summary>The number of buffers that skip batching after a nearly empty batch times out. Such a timeout means that uploads are too slow to fill batches.</summary>
     public const int BypassCountAfterTimeout = 64;
 
-    // Limits the memory of pipelined bodies, which is about 1 MiB each.
+    // Limits how many bodies PipelinedMd5 hashes on a second thread, because each of them needs about 1 MiB of memory.
     private const int MaxPipelinedBodies = 8;
 
     private readonly Lock _lock = new();
@@ -48,7 +48,7 @@ internal sealed class Md5Batcher
         : Avx2.IsSupported ? Create<EightLanes>(TimeProvider.System, Environment.ProcessorCount)
         : Create<OneLane>(TimeProvider.System, Environment.ProcessorCount);
 
-    /// <summary>True if every active body can use two CPUs. See <see cref="PipelinedMd5"/>.</summary>
+    /// <summary>True if there are enough CPUs to hash every active body on a second thread. See <see cref="PipelinedMd5"/>.</summary>
     public bool HasSpareProcessor => Volatile.Read(ref _bodies) <= Math.Min(_processors / 2, MaxPipelinedBodies);
 
     /// <summary>Creates an instance with the given vector width.</summary>
@@ -157,7 +157,9 @@ internal sealed class Md5Batcher
         }
     }
 
-    /// <summary>Advances every digest by the smallest pending block count.</summary>
+    /// <summary>
+    /// Hashes the same number of blocks for every digest. That number is the fewest blocks that any of the digests has pending.
+    /// </summary>
     private static unsafe void Hash<TLanes>(Span<Md5Digest> digests)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
     {

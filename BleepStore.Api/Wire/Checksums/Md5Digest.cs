@@ -26,10 +26,10 @@ internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposa
     {
     }
 
-    /// <summary>A pointer to the next pending block, valid while queued.</summary>
+    /// <summary>A pointer to the next block to hash. Valid only while this digest is queued in the <see cref="Md5Batcher"/>.</summary>
     public unsafe byte* Next { get; private set; }
 
-    /// <summary>The number of pending blocks, valid while queued.</summary>
+    /// <summary>The number of blocks left to hash. Valid only while this digest is queued in the <see cref="Md5Batcher"/>.</summary>
     public int Blocks { get; private set; }
 
     /// <summary>The four MD5 state words.</summary>
@@ -75,7 +75,9 @@ internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposa
         return new ValueTask(this, _hashed.Version);
     }
 
-    /// <summary>Registers this digest as an active large body. Called automatically for the first large buffer.</summary>
+    /// <summary>
+    /// Tells the <see cref="Md5Batcher"/> that another large body is being hashed. Called automatically for the first large buffer.
+    /// </summary>
     public void Begin()
     {
         if (!_isCounted)

@@ -4,7 +4,9 @@ using System.Runtime.InteropServices;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>The MD5 compression function (RFC 1321, section 3.4), generic over the number of lanes.</summary>
+/// <summary>
+/// The MD5 compression function (RFC 1321, section 3.4), generic over the number of SIMD lanes. Each lane hashes a separate message.
+/// </summary>
 internal static class Md5Rounds
 {
     public const int BlockBytes = 64;

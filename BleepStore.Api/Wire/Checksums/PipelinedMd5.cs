@@ -3,8 +3,8 @@ using System.IO.Pipelines;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// The MD5 of a request body. MD5 is the slowest step of a large upload. While a CPU is spare, a copy of the data is therefore hashed on another
-/// thread, and the caller can store one buffer and receive the next in the meantime. Not thread-safe.
+/// Computes the MD5 of a request body. MD5 is the slowest step of a large upload. If a CPU is spare, this class therefore hashes a copy of
+/// the data on another thread. Meanwhile, the caller can store one buffer and receive the next. Not thread-safe.
 /// </summary>
 internal sealed class PipelinedMd5(Md5Batcher batches) : IDisposable
 {
@@ -34,7 +34,7 @@ internal sealed class PipelinedMd5(Md5Batcher batches) : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        // The other thread finishes by itself, and it uses none of the caller's buffers.
+        // There is no need to wait for the hashing thread. It finishes by itself and uses none of the caller's buffers.
         _pipeline?.Writer.Complete();
         _digest.Dispose();
     }

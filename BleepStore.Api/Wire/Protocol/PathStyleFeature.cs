@@ -1,6 +1,9 @@
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Marks a request whose host never names a bucket, even if that host is a subdomain of a configured S3 or website domain.</summary>
+/// <summary>
+/// Marks a request as path-style. Its host is never treated as a bucket name, even if the host is a subdomain of a configured S3 or website
+/// domain.
+/// </summary>
 internal sealed class PathStyleFeature
 {
     public static readonly PathStyleFeature Instance = new();

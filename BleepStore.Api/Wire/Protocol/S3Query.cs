@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>One parameter of the query string, decoded once.</summary>
+/// <summary>A query string parameter, with one level of percent-encoding removed.</summary>
 /// <param name="Name">Decoded name; case matters.</param>
 /// <param name="Value">The decoded value, or empty if absent.</param>
 /// <param name="HasValue">False for <c>?acl</c>, true for <c>?acl=</c>.</param>
@@ -47,7 +47,9 @@ internal sealed class S3Query(ImmutableArray<QueryParameter> parameters)
 
     public bool Contains(string name) => this[name] is not null;
 
-    /// <summary>Parses a query string without its leading question mark. Decodes once and treats <c>+</c> as a space.</summary>
+    /// <summary>
+    /// Parses a query string without its leading question mark. Removes one level of percent-encoding and treats <c>+</c> as a space.
+    /// </summary>
     /// <exception cref="S3Exception">InvalidURI: a broken percent sequence or bytes that are not UTF-8.</exception>
     public static S3Query Parse(ReadOnlySpan<char> text)
     {

@@ -30,7 +30,7 @@ internal sealed class S3Response
     /// <summary>The optional body stream. Disposed after sending.</summary>
     public Stream? Content { get; private init; }
 
-    /// <summary>Length of <see cref="Content"/> in bytes; for HEAD the length a GET would have.</summary>
+    /// <summary>The length of <see cref="Content"/> in bytes. For a HEAD request, this is the length that a GET would return.</summary>
     public long? ContentLength { get; private init; }
 
     /// <summary>The data that must not be garbage collected until <see cref="Content"/> or <see cref="Deferred"/> has finished reading it.</summary>
@@ -65,7 +65,8 @@ internal sealed class S3Response
         => new(status) { Content = content, ContentLength = length, Reads = reads };
 
     /// <summary>
-    /// Creates a deferred response. As on AWS, once keep-alive spaces have been sent, any error is returned in the body of a 200 response.
+    /// Creates the response for an operation that is still running. If the operation is slow, the server sends status 200 and then spaces
+    /// to keep the connection alive. As on AWS, any later error is returned in the body of that 200 response.
     /// </summary>
     /// <param name="reads">The stored data that garbage collection must keep until the response completes.</param>
     public static S3Response FromDeferred(Task<S3Response> deferred, HeldContent reads) => new(200) { Deferred = deferred, Reads = reads };

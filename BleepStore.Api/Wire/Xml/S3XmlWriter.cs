@@ -5,8 +5,8 @@ using System.Text;
 namespace BleepStore.Api.Wire.Xml;
 
 /// <summary>
-/// A minimal UTF-8 XML writer. For a listing with 10,000 elements, XmlWriter would cost as much as the metadata query. Output uses small
-/// pooled buffers so that the pool does not retain large arrays. Dispose returns the buffers to the pool.
+/// A minimal UTF-8 XML writer. It replaces XmlWriter, which would take as long as the metadata query for a listing with 10,000 elements.
+/// Output uses small pooled buffers so that the pool does not retain large arrays. Dispose returns the buffers to the pool.
 /// </summary>
 internal sealed class S3XmlWriter : IDisposable
 {

@@ -111,7 +111,7 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
             return new XmlNode(name, "", [], type);
         }
 
-        // Use a StringBuilder, because comments can split the text into hundreds of thousands of nodes.
+        // Use a StringBuilder, because XML comments can split the text into hundreds of thousands of nodes.
         var pieces = new StringBuilder();
 
         while (reader.Read() && reader.NodeType != XmlNodeType.EndElement)
