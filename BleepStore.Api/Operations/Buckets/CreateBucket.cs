@@ -101,8 +101,8 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
     {
         if (await metadata.FindBucketAsync(bucket.Name, cancellationToken) is { } existing && existing.OwnerId == bucket.OwnerId)
         {
-            // Re-creating a bucket does not enable Object Lock or change tags. If the request needs either change, a success response would
-            // be misleading.
+            // Re-creating a bucket does not enable Object Lock or change tags. If the request asks for either change, return an error,
+            // because a success response would be misleading.
             var tagging = BucketTagging.Document.Name;
             if ((bucket.ObjectLockEnabled && !existing.ObjectLockEnabled)
                 || (bucket.Configurations.GetValueOrDefault(tagging) is { } tags && tags != existing.Configurations.GetValueOrDefault(tagging)))

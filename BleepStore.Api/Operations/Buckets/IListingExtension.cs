@@ -7,6 +7,9 @@ namespace BleepStore.Api.Operations.Buckets;
 /// <summary>Adds elements to the entries of an object listing. No implementation is registered by default.</summary>
 internal interface IListingExtension
 {
-    /// <summary>Returns a callback that writes the additional elements of one of <paramref name="records"/>, or null to add nothing.</summary>
+    /// <summary>
+    /// Returns a callback that writes the additional elements for any one of <paramref name="records"/>. Returns null if there is nothing
+    /// to add.
+    /// </summary>
     ValueTask<Action<S3XmlWriter, ObjectRecord>?> PrepareAsync(S3Request request, IEnumerable<ObjectRecord> records, CancellationToken cancellationToken);
 }

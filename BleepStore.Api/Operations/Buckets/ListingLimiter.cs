@@ -3,13 +3,13 @@ using BleepStore.Api.Requests;
 namespace BleepStore.Api.Operations.Buckets;
 
 /// <summary>
-/// Limits how many listing pages are built concurrently, and shares that capacity fairly among tenants. Building a page is CPU-bound and
-/// holds up to 1,000 records. More concurrency would not improve throughput and would keep those records alive long enough to be promoted
-/// to Gen2. Thread-safe.
+/// Limits how many listing pages are built concurrently, and shares that capacity fairly among tenants (see <see cref="Tenant"/>). Building
+/// a page is CPU-bound and holds up to 1,000 records. More concurrency would not improve throughput. It would only keep those records alive
+/// long enough for the GC to promote them to Gen2. Thread-safe.
 /// </summary>
 /// <param name="slots">
-/// The number of concurrent listings that all tenants share. An extra 50% of this number is reserved for tenants that have no running
-/// listing.
+/// The number of concurrent listings that all tenants share. Tenants that have no running listing may exceed this limit by up to 50% in
+/// total.
 /// </param>
 internal sealed class ListingLimiter(int slots)
 {

@@ -67,7 +67,7 @@ internal sealed class ObjectListing
                 : throw new S3Exception(S3Errors.Argument(parameter, text, $"Provided {parameter} not an integer or within integer range"));
     }
 
-    // The error for a negative page size. As in S3, version listings have their own message, and other listings report the parsed number
+    // The error for a negative page size. As in S3, ListObjectVersions has its own message. The other listings report the parsed number
     // instead of the raw text.
     private static S3Error Negative(S3Query query, string parameter, int limit)
     {

@@ -7,7 +7,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Import;
 
-/// <summary>Lists the versions in an import's target bucket. Also updates or removes imported versions that have changed at the source since an earlier run.</summary>
+/// <summary>
+/// Lists the versions in an import's target bucket. Also updates or removes an imported version if it has changed at the source since an
+/// earlier import run.
+/// </summary>
 internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider time) : IS3Handler
 {
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -41,7 +44,8 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
             throw ImportProtocol.Invalid("The version's tags, ACL or lock were changed locally.");
         }
 
-        // Object Lock can forbid removing the version. Use the lower bound of the current time, so that a fast clock cannot end a retention period early.
+        // Object Lock can forbid removing the version. Check the lock against the earlier of this server's time and the store's reference
+        // time, so that a fast clock cannot end a retention period early.
         var now = (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest;
         var command = new ChangeImportedVersion { Time = now, Bucket = bucket.Name, BucketId = bucket.BucketId, Expected = stored, Changed = changed };
         return ImportProtocol.Respond((await metadata.ExecuteAsync(command, cancellationToken)).Status, bucket, losses);
@@ -71,8 +75,8 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
         };
         return imported is null ? merged : merged with { ImportMark = mark.ToString() };
 
-        // Merges one attribute and returns its digest for the ImportMark. A source change that adds a legal hold or extends retention
-        // overrides a local change.
+        // Merges one attribute and returns the digest to record in the ImportMark. If the source has added a legal hold or extended the
+        // retention period, that change is applied even if the attribute was also changed locally.
         string Choose(string name, Func<ImportMark, string> digest, Func<ObjectRecord?> apply, bool addsProtection = false)
         {
             var before = imported is null ? null : digest(imported);

@@ -80,8 +80,8 @@ internal sealed class ImportDataHandler(
             throw ImportProtocol.Invalid("The key must be at most 1,024 bytes, and the version ID at most 256 printable ASCII characters.");
         }
 
-        // Order is the timestamp by which versions are sorted. Every later write in the store must get a higher Order, so one value far in
-        // the future would push all later writes into the future too. Reject such a value.
+        // Order is the timestamp by which versions are sorted. Every later write in the store must get a higher Order. A value far in the
+        // future would therefore force all later writes to use future timestamps too, so reject it.
         if (version.Order <= 0 || version.Order > time.GetUtcNow().AddDays(1).UtcTicks)
         {
             throw ImportProtocol.Invalid("The clocks of the import command and the server differ by more than a day.");
@@ -126,8 +126,8 @@ internal sealed class ImportDataHandler(
         var encryption = await CreateKeyAsync(bucket, sent, cancellationToken);
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm });
 
-        // In cloud storage, only the current version may be stored under the object's key. The storage backend never stores a part under
-        // that key, so write a noncurrent version as if it were a part.
+        // With a cloud storage backend, only the current version's data may be stored under the object's own key. The backend never stores
+        // a multipart part under that key, so write a noncurrent version as if it were a part.
         var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
         var md5 = Convert.ToHexStringLower(body.Md5);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);
@@ -230,7 +230,7 @@ internal sealed class ImportDataHandler(
         => (await metadata.ExecuteAsync(
             new Commands.AbortUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Key = key, UploadId = uploadId }, cancellationToken)).Status;
 
-    // Checks whether the version is already stored, as it is when the client retries a request whose response was lost.
+    // Checks whether the version is already stored. This happens when the client retries a request whose response was lost.
     private async ValueTask<bool> IsStoredAsync(BucketRecord bucket, ObjectRecord version, CancellationToken cancellationToken)
         => await metadata.FindVersionAsync(bucket.BucketId, version.Key, version.VersionId, cancellationToken) is { } stored
             && (stored.ImportMark, stored.ETag, stored.LastModified) == (version.ImportMark, version.ETag, version.LastModified);

@@ -6,8 +6,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// Short digests of the values that an import last wrote to a version. A later run compares the digests with the source to detect
-/// source changes, and with the stored version to detect local changes. The format is persisted.
+/// Short digests of the values that an import last wrote to a version. A later import run compares the digests with the source to detect
+/// changes made there. It also compares them with the stored version to detect changes made on this server. The format is persisted.
 /// </summary>
 /// <param name="Bucket">The source bucket's name.</param>
 /// <param name="Server">The source server's address.</param>

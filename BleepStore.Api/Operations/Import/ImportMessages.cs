@@ -47,7 +47,8 @@ internal sealed record SettingsRequest(
 
 /// <summary>The result of a <see cref="SettingsRequest"/>.</summary>
 /// <param name="Exists">Whether the target bucket exists. It can be missing only in a dry run.</param>
-/// <param name="IsRestricted">Whether public grants must be dropped, because a setting that restricts them was not preserved.</param>
+/// <param name="IsRestricted">True if public grants must be dropped. This happens when a source setting that restricts public access could
+/// not be imported.</param>
 /// <param name="HasLocalEncryption">Whether the bucket's default encryption was set locally, not by an import.</param>
 /// <param name="KmsKeys">The IDs of the server's KMS keys.</param>
 /// <param name="IsMinioMode">Whether the server runs in the MinIO compatibility mode.</param>
@@ -58,7 +59,10 @@ internal sealed record SettingsResponse(
 /// <param name="IsLost">True if the setting could not be imported; false if it differs because of a deliberate local change.</param>
 internal sealed record SettingResult(string Name, bool IsLost, string Reason);
 
-/// <summary>Summarizes the versions that a finished run accounted for, so that the next run can recognize local deletions.</summary>
+/// <summary>
+/// Summarizes the versions that a finished import run accounted for. The next run uses this summary to recognize versions that were deleted
+/// from the target bucket in the meantime.
+/// </summary>
 /// <param name="Scope">Identifies the source server, bucket and prefix.</param>
 /// <param name="Through">The newest modification time that the run saw at the source.</param>
 /// <param name="Count">The number of versions that the run accounted for.</param>

@@ -13,8 +13,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// The private protocol between <c>bleepstore import</c> and the server: <c>POST /BUCKET?bleepstore-import=ACTION</c> on the S3 port. S3 itself cannot
-/// set a version's ID, time or ETag. Only the server's root credentials are accepted, and bucket policies do not apply.
+/// The private protocol between <c>bleepstore import</c> and the server: <c>POST /BUCKET?bleepstore-import=ACTION</c> on the S3 port. It
+/// exists because the S3 API cannot set a version's ID, time or ETag. Only the server's root credentials are accepted, and bucket policies
+/// do not apply.
 /// </summary>
 internal static class ImportProtocol
 {

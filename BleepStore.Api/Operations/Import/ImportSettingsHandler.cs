@@ -15,8 +15,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// Creates an import's target bucket and merges the source's settings into it. A setting is written only if it is unset or still has the value that
-/// an import wrote. The settings and the record of what was written change in one transaction.
+/// Creates an import's target bucket and merges the source's settings into it. A setting is written only if it is unset or still has the
+/// value that an earlier import wrote. One transaction updates both the settings and the bucket's <see cref="BucketImportState"/>, which
+/// records what was written.
 /// </summary>
 internal sealed class ImportSettingsHandler(
     IMetadataStore metadata,
@@ -74,7 +75,8 @@ internal sealed class ImportSettingsHandler(
                 : await metadata.ExecuteAsync(new SetImportedSettings { Time = time.GetUtcNow(), Expected = found, Changed = changed }, cancellationToken);
             if (!outcome.IsDone)
             {
-                // The import command retries on SlowDown, and its next attempt merges with the bucket's new state.
+                // Another request changed the bucket. Return SlowDown so that the import command retries and merges with the bucket's new
+                // state.
                 return S3Errors.SlowDown.WithMessage("The bucket was changed by another request.");
             }
         }
@@ -160,7 +162,7 @@ internal sealed class ImportSettingsHandler(
         static string? DigestOf(string? value) => value is null ? null : ImportMark.Digest(value);
     }
 
-    /// <summary>Converts a document to its stored value, with the checks that the corresponding S3 operation makes.</summary>
+    /// <summary>Converts a document to its stored value. Performs the same validation as the corresponding S3 operation.</summary>
     private async ValueTask<string?> ConvertAsync(Merge merge, ImportedSetting setting, string document, List<string> losses, CancellationToken cancellationToken)
     {
         const string unrestricted = "It grants public access, and a source setting that restricts public access was not preserved.";
@@ -226,7 +228,7 @@ internal sealed class ImportSettingsHandler(
         }
     }
 
-    /// <summary>The progress of one request.</summary>
+    /// <summary>The intermediate result of merging one request's settings into the bucket.</summary>
     private sealed class Merge(SettingsRequest request, BucketRecord bucket, BucketImportState state)
     {
         public SettingsRequest Request { get; } = request;

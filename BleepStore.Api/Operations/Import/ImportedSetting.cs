@@ -11,7 +11,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Import;
 
-/// <summary>A bucket setting that an import copies. A value is canonical text, or null for the default.</summary>
+/// <summary>
+/// A bucket setting that an import copies. The setting's value is represented as normalized text, or as null if it is the default.
+/// </summary>
 /// <param name="Name">The setting's name, which is also the default for <see cref="Subresource"/>.</param>
 /// <param name="Title">The name in messages.</param>
 /// <param name="Normalize">Converts an S3 document to a value. Throws <see cref="S3Exception"/> if the document is invalid.</param>

@@ -22,8 +22,8 @@ internal sealed class DeleteObjectTagging(IMetadataStore metadata, TimeProvider 
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        // If the object is missing, authorization has checked only list permission. Return now, so that a caller with only
-        // that permission cannot change the tags of an object created since the check.
+        // If the object is missing, authorization has checked only the list permission. Return now. Otherwise, another request could create
+        // the object first, and a caller with only the list permission would change its tags.
         if (request.Object is not { } record)
         {
             return ObjectVersions.Missing(request, rejectDeleteMarker: true);

@@ -62,7 +62,8 @@ internal sealed class PutObject(
         using var body = request.OpenBody(LimitUnknownLength(requirements, room, request) with { RequiresChecksum = LockHeaders.ArePresent(request) });
         if (condition != Commands.WriteCondition.None)
         {
-            // The write queue can acknowledge a write before committing it. Wait, because the condition may depend on such a write.
+            // The write queue can acknowledge a write before committing it. Wait for those commits, because the condition may depend on
+            // such a write.
             await writes.WaitForPendingAsync(cancellationToken);
         }
 

@@ -10,8 +10,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Detects SDK retries of conditional writes. If a write commits but its response is lost, the SDK resends it. The precondition then no
-/// longer holds, but the retry must not fail with 412.
+/// Detects SDK retries of conditional writes. If a write commits but its response is lost, the SDK resends the request. The precondition
+/// then no longer holds, but the retry must not fail with 412.
 /// </summary>
 internal sealed class RetryIdentities
 {
@@ -36,8 +36,8 @@ internal sealed class RetryIdentities
             : null;
 
     /// <summary>
-    /// Checks the precondition before data is transferred. Returns an error, or null to proceed. A retry of a committed write proceeds so that its
-    /// payload can be compared with the original.
+    /// Checks the precondition before data is transferred. Returns an error, or null to proceed. If the request is a retry of a write that
+    /// was already committed, it proceeds so that its payload can be compared with the original payload.
     /// </summary>
     public static async ValueTask<S3Error?> CheckPreconditionAsync(
         IMetadataStore metadata, S3Request request, WriteCondition condition, TimeProvider time, CancellationToken cancellationToken)

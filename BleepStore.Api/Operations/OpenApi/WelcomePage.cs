@@ -9,7 +9,8 @@ internal static class WelcomePage
     /// <summary>The style sheet path. The content security policy forbids inline styles.</summary>
     public const string StylePath = "/docs/welcome.css";
 
-    // Java's built-in HTTP client accepts text/html by default. This part of its Accept header distinguishes it from browsers.
+    // The default Accept header of Java's built-in HTTP client includes text/html, as a browser's does. This substring identifies the Java
+    // client.
     private const string JavaAcceptMarker = "*; q=.2";
 
     /// <summary>Checks whether the request is a browser navigation.</summary>

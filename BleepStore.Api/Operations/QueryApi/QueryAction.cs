@@ -17,8 +17,8 @@ internal sealed record QueryAction(QueryService Service, string Name, QueryHandl
     public IdentityKind? Kind { get; init; }
 
     /// <summary>
-    /// The name of the request parameter that identifies the target. If the name ends in <c>Arn</c>, the value is treated as an ARN.
-    /// If it is <c>AccessKeyId</c>, the target is the user who owns that key.
+    /// The name of the request parameter that identifies the target. If the name ends in <c>Arn</c>, the value is treated as an ARN. If the
+    /// name is <c>AccessKeyId</c>, the target is the user who owns that key.
     /// </summary>
     public string Parameter { get; init; } = "";
 
@@ -40,7 +40,10 @@ internal sealed record QueryAction(QueryService Service, string Name, QueryHandl
     /// <summary>False if the response has no result element.</summary>
     public bool HasResult { get; init; } = true;
 
-    /// <summary>True unless the action only reads. STS actions that issue credentials are audited even if their names begin with Get.</summary>
+    /// <summary>
+    /// True if the action is recorded in the audit log. Read-only actions are not recorded. STS actions that issue credentials are recorded
+    /// even if their names begin with Get.
+    /// </summary>
     public bool IsAudited => Service == QueryService.Sts
         ? Name != "GetCallerIdentity"
         : !Name.StartsWith("Get", StringComparison.Ordinal) && !Name.StartsWith("List", StringComparison.Ordinal);

@@ -56,7 +56,8 @@ internal sealed class CompleteMultipartUpload(
 
     private async Task<S3Response> CompleteAsync(S3Request request, PartList list, Commands.WriteCondition condition, CancellationToken cancellationToken)
     {
-        // Register as a reader, so that garbage collection keeps the part records until the CompleteUpload command runs, even if another request aborts the upload.
+        // Another request may abort the upload while this method runs. Register as a reader, so that garbage collection keeps the part
+        // records until the CompleteUpload command has run.
         using var reader = readers.Enter(metadata.PublishedSequence);
         if (await PartParameters.FindUploadAsync(metadata, request, cancellationToken) is not { } upload)
         {

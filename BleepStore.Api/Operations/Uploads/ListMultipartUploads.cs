@@ -28,7 +28,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata, ListingLimit
         var listing = ObjectListing.Read(request.Query, "max-uploads");
         var keyMarker = request.Query["key-marker"] ?? "";
 
-        // Without a key marker S3 ignores the upload id marker.
+        // S3 ignores the upload ID marker if there is no key marker.
         var uploadIdMarker = keyMarker.Length == 0 ? "" : request.Query["upload-id-marker"] ?? "";
         if (uploadIdMarker.Length > 0 && !CreateMultipartUpload.IsValidUploadId(uploadIdMarker))
         {

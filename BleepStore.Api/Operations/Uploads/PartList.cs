@@ -127,7 +127,7 @@ internal sealed class PartList
         return matched.DrainToImmutable();
     }
 
-    /// <summary>Computes the multipart ETag: the MD5 of the part MD5s, followed by the part count.</summary>
+    /// <summary>Computes the multipart ETag: the MD5 of the concatenated part MD5s, followed by the part count.</summary>
     public static string ComputeETag(ImmutableArray<PartRecord> parts)
     {
         using var md5 = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
@@ -150,8 +150,9 @@ internal sealed class PartList
     }
 
     /// <summary>
-    /// Combines part checksums using the upload's algorithm, which defaults to CRC64NVME. Returns null if a part lacks that checksum, which
-    /// is possible for parts written by earlier releases. Also returns null if an SSE-KMS or SSE-C upload specified no algorithm.
+    /// Combines the part checksums into the object's checksum. Uses the upload's algorithm, or CRC64NVME if the upload specified none.
+    /// Returns null if a part has no checksum of that algorithm, which is possible for parts written by earlier releases. Also returns null
+    /// if an SSE-KMS or SSE-C upload specified no algorithm.
     /// </summary>
     public static ChecksumRecord? ComputeChecksum(UploadRecord upload, ImmutableArray<PartRecord> parts)
         => upload.ChecksumAlgorithm != 0
@@ -161,7 +162,7 @@ internal sealed class PartList
 
     /// <summary>
     /// Verifies the client's object checksum against the parts. If the upload specified no algorithm, S3 ignores any checksum other than
-    /// the default CRC64NVME. BleepStore verifies such a checksum if it can be computed from the part checksums.
+    /// the default CRC64NVME. BleepStore is stricter: it verifies such a checksum if it can be computed from the part checksums.
     /// </summary>
     /// <exception cref="S3Exception">BadDigest or InvalidRequest.</exception>
     public static void VerifyObjectChecksum(Requests.S3Request request, UploadRecord upload, ChecksumRecord? checksum, ImmutableArray<PartRecord> parts)

@@ -34,8 +34,8 @@ internal static class PartParameters
     }
 
     /// <summary>
-    /// Finds the upload for AbortMultipartUpload or ListParts. Access is granted to the initiator, the bucket owner and any caller that a
-    /// policy allows to perform the operation. ACL grants are not sufficient.
+    /// Finds the upload for AbortMultipartUpload or ListParts. The initiator and the bucket owner can access the upload. Any other caller
+    /// needs a policy that allows the operation; ACL grants are not sufficient.
     /// </summary>
     /// <exception cref="S3Exception">AccessDenied: the upload belongs to another account.</exception>
     public static async ValueTask<UploadRecord?> FindUploadAsync(

@@ -72,8 +72,8 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
         });
     }
 
-    // Attachments are stored on each user, group and role, so every page requires a scan of all three. That is acceptable because this
-    // action is rare.
+    // Attachments are stored on each user, group and role, so every page requires a scan of the account's users, groups and roles. That is
+    // acceptable because this action is rare.
     private async ValueTask<QueryResponse> ListEntitiesAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);

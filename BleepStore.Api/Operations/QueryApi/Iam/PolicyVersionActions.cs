@@ -98,7 +98,8 @@ internal sealed class PolicyVersionActions(IMetadataStore metadata, TimeProvider
         };
     }
 
-    // Parses the version ID. An ID that is well-formed but never assigned by this server, such as "v1.a", yields number 0, which matches no version.
+    // Parses the version ID. Some IDs, such as "v1.a", are well-formed but are never assigned by this server. They yield the number 0,
+    // which matches no version.
     private static (string Id, int Number) VersionOf(QueryRequest request)
     {
         var id = request.Get("VersionId");

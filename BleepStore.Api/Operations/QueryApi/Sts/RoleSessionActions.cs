@@ -51,8 +51,8 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
         return await sessions.CreateAsync(request, role!, options, cancellationToken);
     }
 
-    // Normally, both the role's trust policy and the caller's policies must allow the action. If the caller is in the role's account and
-    // has no session policies, a trust policy that names the caller directly is sufficient. An explicit deny always wins.
+    // Normally, both the role's trust policy and the caller's policies must allow the action. The trust policy alone is sufficient if it
+    // names the caller directly, the caller is in the role's account, and the caller has no session policies. An explicit deny always wins.
     private async ValueTask<bool> IsAllowedAsync(QueryRequest request, IdentityRecord role, string action, CancellationToken cancellationToken)
     {
         var resource = IdentityArn.Of(role);
