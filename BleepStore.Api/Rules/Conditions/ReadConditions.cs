@@ -77,7 +77,7 @@ internal static class ReadConditions
             : null;
     }
 
-    // Names the failed condition only for a copy source, whose headers have a prefix. An ordinary read gets a 304 response, which has no
-    // body in which to report the condition.
+    // Adds the name of the failed condition to the error, but only for a copy source, whose header names have a prefix. An ordinary read
+    // gets a 304 response, which has no body in which to report the condition.
     private static S3Error WithCondition(S3Error error, string prefix, string condition) => prefix.Length == 0 ? error : error.With("Condition", prefix + condition);
 }

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Rules.Configurations;
 
 /// <summary>Parses, serializes and caches one type of bucket configuration. Each type has a single thread-safe instance.</summary>
 /// <typeparam name="T">The immutable parsed configuration.</typeparam>
-/// <param name="name">The subresource name, under which the bucket record also stores the document.</param>
+/// <param name="name">The subresource name. It is also the key under which the bucket record stores the document.</param>
 /// <param name="root">Name of the XML root element.</param>
 /// <param name="parse">Parses the document, throwing <see cref="S3Exception"/> if it is invalid.</param>
 /// <param name="write">Writes the root element's children in the same order as AWS.</param>

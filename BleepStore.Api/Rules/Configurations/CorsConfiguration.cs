@@ -51,7 +51,10 @@ internal sealed record CorsRule
 
     public long? MaxAgeSeconds { get; init; }
 
-    /// <summary>True to allow requests with browser credentials even if the rule allows every origin. A bucket's own rules cannot set this.</summary>
+    /// <summary>
+    /// True to allow requests with browser credentials even if the rule allows every origin. Only a server-wide default rule can set this;
+    /// a bucket's own rules cannot.
+    /// </summary>
     public bool AlwaysAllowsCredentials { get; init; }
 
     public static CorsRule Parse(XmlNode node)

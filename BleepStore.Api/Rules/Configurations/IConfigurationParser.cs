@@ -1,6 +1,9 @@
 namespace BleepStore.Api.Rules.Configurations;
 
-/// <summary>Parses a bucket configuration from a request body. If a parser is registered as a service, it replaces the AWS parser.</summary>
+/// <summary>
+/// Parses a bucket configuration from a request body. If an implementation is registered as a service, it replaces the default parser,
+/// which follows AWS's rules.
+/// </summary>
 internal interface IConfigurationParser<out T>
 {
     /// <summary>Parses and validates the document.</summary>

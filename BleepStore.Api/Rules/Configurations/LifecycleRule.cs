@@ -49,7 +49,8 @@ internal sealed record LifecycleRule
 
     /// <summary>Parses a rule.</summary>
     /// <param name="isStrict">
-    /// False to apply MinIO's rules, which allow MinIO-only actions and any NewerNoncurrentVersions value, with or without NoncurrentDays.
+    /// False to validate the rule as MinIO does. MinIO has additional actions, does not limit NewerNoncurrentVersions to 100, and allows
+    /// that element without NoncurrentDays.
     /// </param>
     public static LifecycleRule Parse(XmlNode node, bool isStrict)
     {

@@ -53,12 +53,14 @@ internal sealed record NotificationTarget
     public string? Suffix { get; init; }
 
     /// <summary>
-    /// For a destination with a MinIO ARN, the rule that selects and routes its events; otherwise null. It is stored with the configuration, but
-    /// not returned to clients.
+    /// If the destination has a MinIO ARN, this is the rule that selects and routes its events. Otherwise, it is null. The rule is stored
+    /// with the configuration but is not returned to clients.
     /// </summary>
     public EventRule? TranslatedRule { get; init; }
 
-    /// <summary>The name of the entry in the <c>queue.targets</c> setting. In an AWS ARN, it is the last component.</summary>
+    /// <summary>
+    /// The name of the destination's entry in the <c>queue.targets</c> setting. For an AWS ARN, this name is the ARN's last component.
+    /// </summary>
     public string Name => TranslatedRule is { } rule ? EventRoute.Parse(rule.Target).Target : Arn[(Arn.LastIndexOf(':') + 1)..];
 
     /// <summary>Parses a destination.</summary>

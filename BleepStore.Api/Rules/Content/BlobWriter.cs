@@ -20,7 +20,7 @@ internal sealed partial class BlobWriter(
     public ValueTask<WrittenContent> WriteAsync(
         string bucket, string key, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // Check even for an empty object or one that is stored inline, because its metadata needs space.
+        // Check the free space even if the object is empty or stored inline, because its metadata needs space.
         RequireSpace(length ?? 0);
         return length is null ? WriteUnknownLengthAsync(bucket, key, content, isPart, dataKey, cancellationToken)
             : WriteInlineOrBlobAsync(bucket, key, content, length, isPart, dataKey, cancellationToken);
@@ -64,7 +64,10 @@ internal sealed partial class BlobWriter(
         return new WrittenContent([ToSegment(blob) with { Length = EncryptedLayout.PlainLength(blob.Length), KeySalt = keySalt }], default);
     }
 
-    /// <summary>Checks whether the backend can copy directly, which requires an unencrypted source blob and a length above the inline limit.</summary>
+    /// <summary>
+    /// Checks whether the storage backend can copy the data itself. The source must be an unencrypted blob, and the copy must be too large
+    /// to store inline (in the metadata store).
+    /// </summary>
     public bool CanCopy(Segment source, long length)
         => source is { Kind: SegmentKind.Blob, KeySalt.IsEmpty: true } && length > inline.Bytes;
 
@@ -167,7 +170,7 @@ internal sealed partial class BlobWriter(
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
         // The source stream validates the body during its final read. That read returns no data, but it still needs a nonempty buffer. The
-        // unused space for the checksum at the end of this array serves as that buffer.
+        // end of this array is reserved for the checksum and is not used yet, so it serves as that buffer.
         var bytes = new byte[length + (dataKey is null ? 0 : EncryptedLayout.TagBytes) + InlineBody.ChecksumBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)

@@ -30,8 +30,8 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
             time);
 
     /// <summary>
-    /// Checks whether writing <paramref name="bytes"/> would leave enough free space. Uses a measurement up to one second old, minus the writes
-    /// admitted since then.
+    /// Checks whether writing <paramref name="bytes"/> would leave enough free space. The check uses a measurement that is up to one second
+    /// old, and subtracts the writes that were allowed since then.
     /// </summary>
     public bool CanAddBytes(long bytes)
     {
@@ -40,8 +40,8 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
             return true;
         }
 
-        // The cached budget counts every admitted write, including writes that later failed or were deleted. Measure the free space again
-        // before rejecting this write.
+        // The cached estimate may be too low, because it also subtracts writes that later failed or were deleted. Measure the free space
+        // again before rejecting this write.
         return Measure().TryReserve(bytes);
     }
 

@@ -182,8 +182,8 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     }
 
     /// <summary>
-    /// Enumerates the parts in a manifest chunk (a row that lists up to 1,000 parts of a completed upload). Parts before the range yield
-    /// only a size, which avoids loading their records.
+    /// Enumerates the parts in a manifest chunk (a row that lists up to 1,000 parts of a completed upload). For a part that ends before the
+    /// requested range, only the size is returned, which avoids loading the part's record.
     /// </summary>
     private async IAsyncEnumerable<(PartRecord? Part, long Size)> PartsAsync(
         ManifestChunk chunk, long offset, long end, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)

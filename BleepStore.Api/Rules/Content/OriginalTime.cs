@@ -5,8 +5,8 @@ using BleepStore.Api.Requests;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// Lets earlier releases of <c>bleepstore import</c> preserve modification times by sending them in a header. The header applies only to
-/// requests signed with the server's root credentials.
+/// Reads the header in which earlier releases of <c>bleepstore import</c> send an object's original modification time. The header applies
+/// only to requests signed with the server's root credentials.
 /// </summary>
 internal static class OriginalTime
 {

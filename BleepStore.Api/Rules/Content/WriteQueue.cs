@@ -65,7 +65,8 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         }
         catch (IOException)
         {
-            // The write may have been queued despite the error. Schedule it now, so that it cannot be applied after later writes.
+            // The write may have reached the persistent queue despite the error. Schedule it now, so that it cannot be applied after later
+            // writes.
             await ScheduleAsync(item);
             throw;
         }

@@ -6,8 +6,8 @@ namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
 /// The random encryption key of an object or multipart upload. Each segment (a separately stored piece of the data) is encrypted with a
-/// subkey derived from this key, a salt and the blob ID. The segment record stores a key commitment: a value derived together with the
-/// subkey, which detects a wrong key. Thread-safe.
+/// subkey derived from this key, a salt and the blob ID. A second value, the key commitment, is derived together with the subkey and stored
+/// in the segment record. Checking the commitment detects a wrong key. Thread-safe.
 /// </summary>
 /// <param name="key">32 random bytes.</param>
 /// <param name="eTagKey">The HMAC key that masks the MD5 in ETags, or null to use the MD5 directly.</param>
@@ -66,8 +66,8 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
     }
 
     /// <summary>
-    /// Returns the key salt for ciphertext that is copied from blob <paramref name="id"/> to a new blob. The subkey was derived from the
-    /// original blob ID, so that ID is appended to the salt to keep the copy decryptable.
+    /// Returns the key salt for ciphertext that is copied from blob <paramref name="id"/> to a new blob. Decrypting the copy requires the
+    /// original blob ID, because the subkey was derived from it. This method therefore appends that ID to the salt.
     /// </summary>
     public static ReadOnlyMemory<byte> PinBlobId(ReadOnlyMemory<byte> keySalt, BlobId id)
     {

@@ -5,8 +5,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Encrypts a stream in 64 KiB blocks called frames. The final frame is emitted only after the source ends, so a source that throws on its
-/// last read never produces complete, valid ciphertext. Disposes the cipher but not the source.
+/// Encrypts a stream in 64 KiB blocks called frames. The final frame is emitted only after the source has ended. If the source throws on
+/// its last read, the ciphertext is therefore incomplete and invalid. Disposes the cipher but not the source.
 /// </summary>
 internal sealed class EncryptingStream(Stream source, SegmentCipher cipher) : ReadOnlyStream
 {

@@ -28,8 +28,8 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
-    /// Checks whether copying an object onto itself counts as an encryption change. This is true if the request or bucket specifies
-    /// encryption, or if the source uses SSE-KMS or SSE-C, even if the settings end up the same.
+    /// Checks whether copying an object onto itself counts as an encryption change. It does if the request or the bucket specifies
+    /// encryption, or if the source uses SSE-KMS or SSE-C. The old and new settings are not compared.
     /// </summary>
     public static bool MayChangeEncryption(S3Request request, ObjectRecord source)
         => request.Header(EncryptionHeaders.Algorithm) is not null

@@ -8,9 +8,9 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Manages store keys, which encrypt (wrap) the per-object data keys of SSE-S3. Store keys are kept in metadata and are themselves wrapped
-/// by the root key, the server's master encryption key. Rotating the root key therefore does not rewrite objects. The first store key is
-/// created on demand. Thread-safe.
+/// Manages store keys, which encrypt (wrap) the per-object data keys of SSE-S3. Store keys are kept in the metadata store and are
+/// themselves wrapped by the root key (the server's master encryption key). Rotating the root key therefore does not rewrite objects. The
+/// first store key is created on demand. Thread-safe.
 /// </summary>
 internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimeProvider time)
 {

@@ -5,8 +5,8 @@ namespace BleepStore.Api.Rules.Locks;
 
 /// <summary>
 /// Handles the governance retention bypass header. The permission check and the operation both read the header through this class, so a
-/// bypass cannot take effect without permission. Buckets without Object Lock ignore the header because cleanup scripts send it
-/// unconditionally.
+/// bypass cannot take effect without permission. On a bucket without Object Lock, the header is ignored instead of rejected, because
+/// cleanup scripts always send it.
 /// </summary>
 internal static class GovernanceBypass
 {

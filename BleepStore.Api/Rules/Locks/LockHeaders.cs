@@ -20,8 +20,8 @@ internal static class LockHeaders
         => request.Header(Mode) is not null || request.Header(RetainUntil) is not null || request.Header(Hold) is not null;
 
     /// <summary>
-    /// Adds the retention and legal hold permissions that a write requires. ACLs cannot grant them; otherwise, any writer could fill a bucket with
-    /// undeletable objects. Presigned URL parameters count as headers.
+    /// Adds the retention and legal hold permissions that a write requires. ACLs cannot grant these permissions. If they could, any writer
+    /// could fill a bucket with undeletable objects. Presigned URL parameters count as headers.
     /// </summary>
     public static ImmutableArray<AccessRequirement> GetRequirements(IncomingRequest request, AccessRequirement requirement)
     {

@@ -81,7 +81,8 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
     public IEnumerable<NotificationTarget> FindUnknown(NotificationConfiguration configuration, BucketRecord bucket)
         => configuration.Targets.Where(target => !subscribers.Names.Contains(target.Name) || !subscribers.Allows(target.Name, bucket.OwnerId));
 
-    // Returns the routes that receive the test event. Routes with an empty configuration ID are skipped, because they use MinIO's format, which has no test event.
+    // Returns the routes (a target name plus a configuration ID) that receive the test event. A route with an empty configuration ID is
+    // skipped, because it uses MinIO's event format, which has no test event.
     private ImmutableArray<string> RoutesOf(NotificationConfiguration configuration, BucketRecord bucket)
         => [.. RulesOf(configuration, bucket).Select(rule => rule.Target).Where(route => EventRoute.Parse(route).ConfigurationId != "")];
 
@@ -120,8 +121,8 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
     private static bool IsForAny(ImmutableArray<string> names, ImmutableArray<string> targets, ImmutableArray<EventRule> rules)
         => targets.Concat(rules.Select(rule => rule.Target)).Any(route => names.Any(name => EventRoute.IsFor(route, name)));
 
-    // Drops the rules whose target the bucket owner may not use. A stored configuration can contain such rules if validation was
-    // skipped, or if the target's allowed accounts or the bucket's owner changed later.
+    // Drops each rule whose target the bucket owner is not allowed to use. A stored configuration can contain such a rule if validation was
+    // skipped when it was saved. It can also contain one if the target's allowed accounts or the bucket's owner changed afterward.
     private ImmutableArray<EventRule> RulesOf(NotificationConfiguration configuration, BucketRecord bucket)
         => RulesOf(configuration).RemoveAll(rule => !subscribers.Allows(rule.Target, bucket.OwnerId));
 
@@ -130,8 +131,9 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
         known => new([.. known.Targets.Where(target => subscribers.Names.Contains(target.Name)).Select(target
             => target.TranslatedRule ?? new EventRule(new EventRoute(target.Name, target.Id).ToString(), target.Events, target.Prefix ?? "", target.Suffix ?? ""))])).Value;
 
-    // The last component of a deletion event's name (Delete or DeleteMarkerCreated) is not known until commit time. A mask therefore also
-    // matches if it consists of the incomplete name and a further component.
+    // Checks whether a configured event name (the mask) covers an event. For a deletion, the last component of the event's name (Delete or
+    // DeleteMarkerCreated) is not known until commit time. The incomplete name s3:ObjectRemoved must therefore also match a mask such as
+    // s3:ObjectRemoved:Delete.
     private static bool Matches(string mask, string notification)
         => EventRule.Covers(mask, notification) || mask.StartsWith(notification + ":", StringComparison.Ordinal);
 }

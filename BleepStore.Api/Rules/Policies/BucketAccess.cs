@@ -10,7 +10,7 @@ namespace BleepStore.Api.Rules.Policies;
 /// <param name="Ownership">The Object Ownership setting.</param>
 internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAccessBlock Block, ObjectOwnership Ownership)
 {
-    /// <summary>The subresource name, under which the bucket record also stores the policy.</summary>
+    /// <summary>The subresource name. It is also the key under which the bucket record stores the policy.</summary>
     public const string PolicyName = "policy";
 
     /// <summary>The settings of an unconfigured bucket.</summary>

@@ -93,7 +93,10 @@ internal sealed record PolicyCaller
     /// <summary>The ARN of the role or user that issued the session, or null if the caller is not a session.</summary>
     public string? IssuerArn { get; init; }
 
-    /// <summary>The unique ID of the user, role or session issuer. Null for account roots and anonymous callers.</summary>
+    /// <summary>
+    /// The unique ID of the user or role. For a session, this is the ID of the user or role that issued it. Null for account roots and
+    /// anonymous callers.
+    /// </summary>
     public string? IdentityId { get; init; }
 
     /// <summary>Whether the caller has the account's full permissions.</summary>

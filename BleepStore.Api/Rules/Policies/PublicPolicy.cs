@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Determines whether a bucket policy is public. As in AWS, it is public unless it grants access only to fixed principals or addresses. See
+/// Determines whether a bucket policy is public. As in AWS, a policy counts as non-public only if all of its grants are limited to fixed
+/// principals or addresses. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/access-control-block-public-access.html#access-control-block-public-access-policy-status
 /// </summary>
 internal static class PublicPolicy
@@ -28,7 +29,7 @@ internal static class PublicPolicy
             && (principals.IsNegated || principals.Entries.Any(entry => entry.Kind == PrincipalKind.Wildcard))
             && !statement.Conditions.Any(Restricts);
 
-    // Negated conditions and conditions satisfied by an absent key do not count as restrictions.
+    // A condition does not count as a restriction if it is negated, or if a request without the key would satisfy it.
     private static bool Restricts(PolicyCondition condition)
     {
         var op = condition.Operator;

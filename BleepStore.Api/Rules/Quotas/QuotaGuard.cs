@@ -7,9 +7,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Quotas;
 
 /// <summary>
-/// Checks a write against its bucket's quota before any data is transferred. The check reserves nothing; the metadata command that
-/// commits the write makes the final decision. That command needs the bucket's usage, so the check counts the usage if that has
-/// not been done yet. Buckets without a quota require no metadata reads.
+/// Checks a write against its bucket's quota before any data is transferred. The check reserves nothing; the metadata command that commits
+/// the write makes the final decision. That command needs to know the bucket's usage, so this check also computes the usage if the bucket
+/// has not been counted yet. If the bucket has no quota, the check reads no metadata.
 /// </summary>
 internal sealed class QuotaGuard(IMetadataStore metadata, BucketQuotas quotas)
 {
@@ -17,7 +17,10 @@ internal sealed class QuotaGuard(IMetadataStore metadata, BucketQuotas quotas)
     public async ValueTask<QuotaRoom> GetRoomAsync(BucketRecord bucket, CancellationToken cancellationToken)
         => BucketQuota.Of(bucket) is { IsUnlimited: false } quota ? QuotaRoom.Of(quota, await quotas.GetUsageAsync(bucket, cancellationToken)) : QuotaRoom.Unlimited;
 
-    /// <summary>Returns the quota available for a new object. If the object would replace a null version, that version's usage counts as available.</summary>
+    /// <summary>
+    /// Returns the quota available for a new object. If the object would replace the key's null version, the quota used by that version
+    /// counts as available.
+    /// </summary>
     public ValueTask<QuotaRoom> GetObjectRoomAsync(S3Request request, CancellationToken cancellationToken)
         => BucketQuota.Of(request.Bucket).IsUnlimited ? ValueTask.FromResult(QuotaRoom.Unlimited) : ReadObjectRoomAsync(request.Bucket, request.Key, cancellationToken);
 

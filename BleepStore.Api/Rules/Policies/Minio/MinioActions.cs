@@ -9,7 +9,7 @@ internal sealed class MinioActions
 {
     private const string PutBucketPolicy = "s3:PutBucketPolicy";
 
-    /// <summary>Maps an AWS action to the action that MinIO checks instead for the same request.</summary>
+    /// <summary>Maps an AWS action to the action that MinIO checks for the same request, where the two differ.</summary>
     private static readonly FrozenDictionary<string, string> AuthorizedBy = new Dictionary<string, string>(StringComparer.Ordinal)
     {
         ["s3:GetObjectVersion"] = "s3:GetObject",
@@ -25,7 +25,10 @@ internal sealed class MinioActions
         ["s3:GetAccelerateConfiguration"] = "s3:GetBucketPolicy",
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
-    /// <summary>Actions that can expose data and do not exist on MinIO. On MinIO, exposing data requires s3:PutBucketPolicy, so these actions require it too.</summary>
+    /// <summary>
+    /// Actions that can expose data and that MinIO does not have. On MinIO, exposing data requires s3:PutBucketPolicy. A translated
+    /// statement therefore allows these actions only if it also allows s3:PutBucketPolicy.
+    /// </summary>
     private static readonly FrozenSet<string> Sharing = FrozenSet.ToFrozenSet(
     [
         "s3:PutObjectAcl", "s3:PutObjectVersionAcl", "s3:PutBucketAcl", "s3:PutBucketOwnershipControls", "s3:PutBucketPublicAccessBlock", "s3:PutBucketWebsite",
@@ -72,7 +75,10 @@ internal sealed class MinioActions
 
     public static PolicyPattern Compile(string action) => PolicyPattern.Compile(action, withVariables: false, withWildcards: true, ignoreCase: true);
 
-    /// <summary>Lists the covered actions for the given resource types. An original pattern is kept if every action that it matches belongs in the list.</summary>
+    /// <summary>
+    /// Lists the actions that the statement covers for the given resource types. If every action that one of the statement's patterns
+    /// matches belongs in the list, the list contains that pattern instead of the individual actions.
+    /// </summary>
     public List<string> Render(ActionTarget targets)
     {
         var remaining = _covered.Where(action => targets.HasFlag(_candidates[action])).ToHashSet(StringComparer.Ordinal);
@@ -96,8 +102,8 @@ internal sealed class MinioActions
         if (AuthorizedBy.TryGetValue(action, out var other))
         {
             // A Deny statement can use NotAction to exempt an action such as s3:GetObject or s3:ListBucket. The version-specific form of
-            // that action is then exempt too. This does not apply to s3:DeleteObjectVersion, because MinIO checks separately whether that
-            // action is denied.
+            // that action is then exempt too. The exception is s3:DeleteObjectVersion, because MinIO checks separately whether that action
+            // is denied.
             return statement.Matches(other) || (statement.Matches(action) && (!statement.IsNotAction || action == "s3:DeleteObjectVersion"));
         }
 
@@ -110,7 +116,8 @@ internal sealed class MinioActions
     {
         if (AuthorizedBy.TryGetValue(action, out var other))
         {
-            // A bucket policy can be public, so it grants a version-specific action only if the statement itself matches that action.
+            // A bucket policy can be public. It therefore grants a version-specific action, such as s3:GetObjectVersion, only if the
+            // statement lists that action or a pattern that matches it.
             var isListed = statement.Matches(action);
             return (isListed && action == "s3:ListBucketVersions") || (statement.Matches(other) && (isListed || !isBucketPolicy));
         }

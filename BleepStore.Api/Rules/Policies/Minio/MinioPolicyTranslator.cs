@@ -6,7 +6,8 @@ using System.Text.Json.Nodes;
 namespace BleepStore.Api.Rules.Policies.Minio;
 
 /// <summary>A MinIO policy in AWS form.</summary>
-/// <param name="Document">A valid policy that never allows more than the original did on MinIO. This is the original text if it needed no change.</param>
+/// <param name="Document">A valid policy that never allows more than the original did on MinIO. If no change was needed, this is the
+/// original text.</param>
 /// <param name="Changes">Descriptions of the rewrites that keep the policy's meaning.</param>
 /// <param name="Losses">Descriptions of the parts that have no equivalent. Each makes the policy stricter than the original.</param>
 internal sealed record MinioPolicyTranslation(string Document, ImmutableArray<string> Changes, ImmutableArray<string> Losses);
@@ -42,8 +43,8 @@ internal sealed class MinioPolicyTranslator
     {
         var statements = MinioStatement.ReadAll(text);
 
-        // MinIO applies a bucket policy only to anonymous requests, whereas AWS applies it to all requests. The difference matters only
-        // if a statement for all principals denies access or depends on the caller's identity.
+        // MinIO applies a bucket policy only to anonymous requests, whereas AWS applies it to all requests. The difference matters only for
+        // a statement whose principal is "*", and only if that statement denies access or depends on the caller's identity.
         var isAnonymousOnly = _bucket is not null && statements.Any(statement => statement.IsForEveryone && (statement.IsDeny || statement.RefersToCaller));
         if (isAnonymousOnly)
         {

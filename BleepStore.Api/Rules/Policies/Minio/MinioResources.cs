@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Rules.Policies.Minio;
 
 /// <summary>
-/// Translates the resources of a statement. For a bucket action, MinIO matches patterns against the bucket name followed by a slash, so
-/// <c>photos/*</c> covers the bucket itself and <c>photo?</c> does not.
+/// Translates the resources of a statement. For a bucket action, MinIO matches patterns against the bucket name followed by a slash. For a
+/// bucket named photos, <c>photos/*</c> therefore covers the bucket itself, but <c>photo?</c> does not.
 /// </summary>
 internal sealed class MinioResources
 {
@@ -30,10 +30,12 @@ internal sealed class MinioResources
             : (Buckets.IsEmpty ? ActionTarget.None : ActionTarget.Bucket) | (hasObjects ? ActionTarget.Object : ActionTarget.None);
     }
 
-    /// <summary>The patterns for object actions, which MinIO and AWS match alike.</summary>
+    /// <summary>The patterns for object actions. MinIO and AWS match these patterns in the same way.</summary>
     public ImmutableArray<string> Objects { get; }
 
-    /// <summary>The AWS patterns for the buckets that the resources match on MinIO.</summary>
+    /// <summary>
+    /// The patterns for bucket actions. Under AWS rules, they match the same buckets that the original resources match on MinIO.
+    /// </summary>
     public ImmutableArray<string> Buckets { get; }
 
     /// <summary>The kinds of action that the resources can apply to.</summary>
