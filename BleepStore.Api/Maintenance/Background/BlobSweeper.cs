@@ -51,15 +51,16 @@ internal sealed partial class BlobSweeper(
         var due = history.Unswept.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value, now)).ToDictionary();
         if (time.GetUtcNow() - now.Earliest > MaxClockLead)
         {
-            // This server's clock is ahead. Cloud storage backends use that clock to compute the age of unfinished uploads and could remove
-            // recent ones. Skip the pass until the clock is corrected.
+            // This server's clock is ahead. Cloud storage backends compute the age of unfinished uploads from that clock, so they could
+            // mistake recent uploads for old ones and remove them. Skip the pass until the clock is corrected.
             return 0;
         }
 
         var oldest = history.Running.Min();
         if (due.Count > 0 || _lastUploadCleanup is not { } last || last.OldestBoot != oldest || time.GetElapsedTime(last.Timestamp) >= AbandonedUploadInterval)
         {
-            // This call also waits for a killed process's in-flight requests to reach the cloud storage provider.
+            // If a process was killed, its last requests may still be on their way to the cloud storage provider. This call also waits
+            // for them.
             await storage.RemoveUnfinishedAsync(boot.Node, oldest, cancellationToken);
             _lastUploadCleanup = (oldest, time.GetTimestamp());
         }

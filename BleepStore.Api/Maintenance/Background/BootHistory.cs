@@ -41,8 +41,8 @@ internal sealed record BootHistory(IReadOnlySet<uint> Running, IReadOnlyDictiona
     }
 
     /// <summary>
-    /// Returns the ended boot that wrote a blob. Returns null if there is none, which means that the blob may belong to another copy of the
-    /// metadata.
+    /// Returns the boot in <see cref="Unswept"/> that wrote a blob, or null if none of them did. In that case the blob may belong to
+    /// another copy of the metadata.
     /// </summary>
     public UnsweptBoot? FindWriter(BlobId blob) => Unswept.GetValueOrDefault(blob.Boot) is { } writer && writer.Boot.Wrote(blob) ? writer : null;
 }

@@ -5,9 +5,10 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Delays garbage collection so that a database recovered to an earlier point still finds its blobs. Garbage rows, which list the data to
-/// delete, have a commit sequence number but no timestamp. The metadata therefore keeps a few checkpoints that map sequence numbers to
-/// times. The checkpoints survive restarts and leader changes. Not thread-safe.
+/// Delays garbage collection by a grace period, so that a database that is recovered to an earlier time still finds its blobs. Garbage
+/// rows, which list the data to delete, have a commit sequence number but no timestamp. To tell their age, this class stores a few
+/// checkpoints in the metadata, each mapping a sequence number to a time. The checkpoints survive restarts and leader changes. Not
+/// thread-safe.
 /// </summary>
 internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, TimeProvider time)
 {

@@ -31,7 +31,7 @@ internal sealed partial class GarbageCollector(
     private const int RowsPerCommand = 48;
 
     // If several servers share a store, one of them collects all garbage, and each batch takes several round trips.
-    // To keep up, batches grow to this size while there is a backlog.
+    // So that this server can keep up, batches grow to this size while there is a backlog.
     private const int MaxSharedRowsPerCommand = 768;
 
     // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.

@@ -13,7 +13,7 @@ internal sealed class IdleMemoryTrimmer(Func<long> allocatedBytes, Action releas
     /// <summary>The server is idle if it allocates less than this in one interval.</summary>
     public const long IdleBytes = 2L << 20;
 
-    /// <summary>The minimum allocation since the last release that justifies a full collection.</summary>
+    /// <summary>A full collection runs only after at least this many bytes have been allocated since the previous one.</summary>
     public const long LoadBytes = 64L << 20;
 
     private long _seen;

@@ -11,7 +11,8 @@ namespace BleepStore.Api.Maintenance.Background;
 /// Boot numbers repeat when a store is rolled back or cloned, so each boot also starts the sequence numbers of its blob ids at a random
 /// value. The metadata records that value, which lets <see cref="BlobSweeper"/> recognize the blobs that this copy of the store wrote.
 /// </remarks>
-/// <param name="SequenceBase">The sequence number before the boot's first blob; 0 for boots of releases that did not randomize it.</param>
+/// <param name="SequenceBase">The sequence number before that of the boot's first blob. It is 0 if the boot ran an older BleepStore
+/// release, which did not choose a random value.</param>
 internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)
 {
     private const ulong RangeLength = 1UL << 40;

@@ -65,8 +65,8 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
             return orphans;
         }
 
-        // A blob can still gain a reference while its server is running or has queued writes. Skip the blobs of running servers, and apply
-        // queued writes before looking for references.
+        // A blob can still gain a reference while the server that wrote it is running or has queued writes. Skip the blobs of running
+        // servers, and apply queued writes before looking for references.
         var history = await BootHistory.ReadAsync(metadata, boot, cancellationToken);
         if (!ownership.Settings.IsReadOnly)
         {

@@ -4,7 +4,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Aborts multipart uploads that have been idle for too long. Also deletes expired request results, which are stored so that a retry is idempotent.
+/// Aborts multipart uploads that have been idle for too long. Also deletes expired request results. The metadata stores the result of a
+/// request for a while, so that a retry of the request is not applied twice.
 /// </summary>
 /// <param name="lease">The maximum time since the last part was uploaded. Zero disables expiration.</param>
 internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, TimeProvider time)

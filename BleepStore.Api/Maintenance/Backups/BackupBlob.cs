@@ -15,8 +15,8 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// </param>
 /// <param name="Length">The size in bytes; for encrypted data, the size of the ciphertext.</param>
 /// <param name="Md5">
-/// The expected digest in hex, or empty if there is nothing to compare. Snapshot format 1 needs it to detect that another object's data is
-/// stored under the same blob ID.
+/// The expected digest in hex, or empty if the digest is not checked. In snapshot format 1, two objects can have the same blob ID, and
+/// the digest detects that the backup holds the data of the wrong object.
 /// </param>
 internal readonly record struct BackupBlob(UInt128 Key, BlobId Id, long Length, string Md5)
 {

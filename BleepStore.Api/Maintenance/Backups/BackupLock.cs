@@ -7,11 +7,13 @@ using BleepStore.Api.Maintenance.Backups.Targets;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>An exclusive lease on a backup target. It keeps a prune from deleting data that a concurrent backup is about to reference.</summary>
+/// <summary>
+/// An exclusive lease on a backup target. It prevents pruning from deleting data that a concurrent backup is about to reference.
+/// </summary>
 /// <remarks>
-/// Each contender writes its own lock file and then checks for other lock files, so the target needs no conditional writes.
-/// A contender deletes stale lock files. The former holder detects that deletion in <see cref="EnsureHeldAsync"/>.
-/// A lock file starts out empty, so that a target on a full disk can still be locked and pruned.
+/// Each process that wants the lock writes its own lock file and then checks for other lock files, so the target needs no conditional
+/// writes. The process deletes any stale lock file that it finds. If the owner of that file is still running, it detects the deletion
+/// in <see cref="EnsureHeldAsync"/>. A lock file starts out empty, so that a target on a full disk can still be locked and pruned.
 /// </remarks>
 internal sealed class BackupLock(BackupRepository repository, TimeProvider time) : IAsyncDisposable
 {
@@ -45,7 +47,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time)
                 return;
             }
 
-            // Two contenders arrived together. A random backoff lets one of them win.
+            // Two processes tried to take the lock at the same time. A random backoff lets one of them win.
             await repository.Target.DeleteAsync(_file, cancellationToken);
             await Task.Delay(RandomNumberGenerator.GetInt32(50, 500), cancellationToken);
         }

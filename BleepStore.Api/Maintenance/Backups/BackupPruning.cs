@@ -9,8 +9,9 @@ internal sealed record PruneResult(
     IReadOnlyList<string> Removed, IReadOnlyList<string> Incomplete, IReadOnlyList<string> Corrupt, IReadOnlyList<string> KeptForRootKey, int TimelineCount, long FreedBytes);
 
 /// <summary>
-/// Carries out a <see cref="RetentionPlan"/>: deletes expired snapshots, deletes unused files, and compacts mostly unused packs (files of object data). A
-/// prune can be interrupted at any point. Files newer than the latest snapshot are kept so that an interrupted backup can resume.
+/// Carries out a <see cref="RetentionPlan"/>. Deletes expired snapshots and unused files, and compacts the packs (files of object data)
+/// in which most data is unused. Pruning can be interrupted at any point. Files newer than the latest snapshot are kept so that an
+/// interrupted backup can resume.
 /// </summary>
 /// <param name="targetLock">The target's lock, which must be acquired before the catalog is loaded. Null for a dry run.</param>
 internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
@@ -65,7 +66,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         var sparse = new List<CatalogPack>();
         foreach (var pack in catalog.Packs.Where(pack => !BackupLayout.IsNewerThan(pack.File.Name, latest)))
         {
-            // Keep a corrupt pack if any snapshot is missing data, because the pack may hold the only remains of that data.
+            // If any snapshot is missing data, keep the corrupt packs. They may hold the only surviving parts of that data.
             if ((!pack.HasIndex || pack.IsIntact == false) && plan.Incomplete.Count > 0)
             {
                 continue;

@@ -193,7 +193,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         return BackupPack.ReadIndex(tail.AsSpan(^length..)) is { } entries && entries.Sum(entry => (long)entry.Length) + length == pack.Length ? entries : null;
     }
 
-    /// <summary>Fills a buffer from a listed pack.</summary>
+    /// <summary>Fills a buffer from a pack that an earlier listing returned.</summary>
     /// <exception cref="BackupTargetException">The pack changed after it was listed. This is not evidence of corruption.</exception>
     public async ValueTask ReadPackAsync(string pack, long offset, Memory<byte> buffer, CancellationToken cancellationToken)
     {

@@ -19,8 +19,9 @@ namespace BleepStore.Api.Maintenance.Backups;
 internal sealed record BackupSettings(int? Keep = null, bool WithRootKey = false, long BytesPerSecond = 0, bool IsScheduled = false);
 
 /// <summary>
-/// Backs up a live store: first a point-in-time view of the metadata, then the blobs that the target lacks, then the manifest. An interrupted run
-/// leaves earlier snapshots intact, and the next run reuses the packs (files of object data) that were already written.
+/// Backs up a live store. It writes a point-in-time view of the metadata first, then the blobs that the target lacks, and the
+/// snapshot's manifest last. An interrupted run leaves earlier snapshots intact, and the next run reuses the packs (files of object
+/// data) that were already written.
 /// </summary>
 internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage storage, ReaderRegistry readers, RootKey? rootKey, TimeProvider time)
 {
@@ -28,8 +29,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     public string Location { get; init; } = "";
 
     /// <summary>
-    /// Detects stale or cloned metadata. A store with such metadata has probably inherited the original store's backup settings, so it must not
-    /// prune the target or run scheduled backups.
+    /// Detects whether the metadata is stale or is a clone of another store's. Such a store has probably inherited the original store's
+    /// backup settings, so it must not prune the target or run scheduled backups.
     /// </summary>
     public StorageOwnership? Ownership { get; init; }
 
@@ -109,7 +110,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         return manifest;
     }
 
-    // Include the database's own identity, because the configuration alone does not distinguish an external database from a copy of it.
+    // Include the identity that the database reports. An external database and a copy of it can have the same configuration.
     private async Task<string> GetLocationAsync(CancellationToken cancellationToken)
         => metadata is SharedMetadataStore shared && await shared.ReadIdentityAsync(cancellationToken) is { } database ? $"{Location}, {database}" : Location;
 

@@ -19,7 +19,10 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
 
     public long Failures => _state.Failures;
 
-    /// <summary>True if backups to this target affect the status. A one-off backup elsewhere must not hide a failing schedule.</summary>
+    /// <summary>
+    /// True if backups to this target affect the status. If backups are scheduled, only the scheduled target counts, so that a
+    /// successful backup to another target cannot hide a failing schedule.
+    /// </summary>
     public bool Tracks(string target)
         => !options.IsScheduled || (BackupTargets.IsValid(options.Target) && BackupTargets.Normalize(options.Target) == BackupTargets.Normalize(target));
 
@@ -49,7 +52,8 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
     public void RecordTargetDown() => Update(state => state with { IsTargetDown = true, Failures = state.Failures + 1 });
 
     /// <summary>
-    /// Records whether this server runs the schedule. A server that no longer runs it stops reporting the backup age, because its information goes stale.
+    /// Records whether this server is the leader, which runs the scheduled backups. A former leader stops reporting the backup age,
+    /// because it no longer learns of new backups.
     /// </summary>
     public void SetLeader(bool isLeader) => Update(state
         => isLeader ? state with { LeaderSince = state.LeaderSince ?? time.GetUtcNow() } : new State(Failures: state.Failures));

@@ -10,7 +10,8 @@ internal sealed class BackupVerification(BackupRepository repository)
     /// <param name="mayRepair">True to mark corrupt packs (files of object data), so that the next backup copies their data again.</param>
     public async Task RunAsync(bool mayRepair, CheckRun progress, CancellationToken cancellationToken)
     {
-        // List the snapshots first, so that the catalog includes their packs even while a backup is running.
+        // List the snapshots before loading the pack catalog. Otherwise, a concurrent backup could add a snapshot whose packs are not
+        // in the catalog.
         progress.Begin("metadata");
         var names = await repository.ListSnapshotsAsync(cancellationToken);
         using var catalog = new PackCatalog(repository);

@@ -19,8 +19,8 @@ internal sealed class CatalogPack(int number, BackupFile file, bool hasIndex)
 }
 
 /// <summary>
-/// Indexes the data that a target holds right now, as read from the packs themselves. The index is a temporary SQLite database, so memory use
-/// does not grow with the number of objects. Thread-safe.
+/// An index of the data that a backup target currently holds. It is built by reading the packs (files of object data) themselves. The
+/// index is a temporary SQLite database, so memory use does not grow with the number of objects. Thread-safe.
 /// </summary>
 internal sealed class PackCatalog : IDisposable
 {

@@ -19,7 +19,8 @@ internal static class PackScan
 
         async ValueTask ReadPackAsync(CatalogPack pack, CancellationToken token)
         {
-            // A blob can be in several packs. Read it only from the pack that holds its first copy.
+            // A blob can be stored in several packs. To avoid reading it twice, handle it only with the first pack that holds its first
+            // piece.
             var blobs = catalog.ListEntries(pack)
                 .Where(entry => entry.Offset == 0)
                 .SelectMany(entry => pending.Find(entry.Key).Where(blob => catalog.Find(blob.Key, blob.Ranges.First()).FirstOrDefault() == (pack, entry)))

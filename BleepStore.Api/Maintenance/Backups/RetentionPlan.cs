@@ -33,7 +33,9 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
 
     public BackupBlobSet NeededBlobs { get; } = new();
 
-    /// <summary>False if a kept snapshot has unreadable metadata. In that case, no file can be proven unused.</summary>
+    /// <summary>
+    /// False if a kept snapshot has unreadable metadata. That snapshot could reference any file, so no data file may be deleted.
+    /// </summary>
     public bool KnowsAllReferences { get; private set; } = true;
 
     public int TimelineCount { get; private set; }
@@ -133,9 +135,9 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     }
 
     /// <summary>
-    /// Verifies the data of the oldest snapshot that will be kept, before the snapshots that precede it are removed. Only packs (files of
-    /// object data) that were written after the snapshot <paramref name="oldest"/> are read. An older pack is shared with the snapshots
-    /// being removed, so keeping them would not help if it were corrupt.
+    /// Verifies the data of the oldest snapshot that will be kept, before the snapshots that precede it are removed. Reads only the
+    /// packs (files of object data) that were written after the snapshot <paramref name="oldest"/>. The snapshots that are being
+    /// removed also use the older packs. If an older pack were corrupt, keeping those snapshots would not help.
     /// </summary>
     private async Task<bool> VerifyNewDataAsync(SnapshotManifest manifest, string oldest, CancellationToken cancellationToken)
     {

@@ -12,8 +12,9 @@ using BleepStore.Storage.Checksums;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Writes a snapshot's rows in content-defined chunks. A changed row affects only its own chunk, so the other chunks are reused from the
-/// previous snapshot. Also collects the blobs that the target lacks.
+/// Writes a snapshot's metadata rows to files called chunks. The content of the rows determines where each chunk ends. A changed row
+/// therefore affects only its own chunk, and the other chunks are reused from the previous snapshot. Also collects the blobs that the
+/// target lacks.
 /// </summary>
 /// <param name="rootKey">The key that all secrets must be wrapped with, or null if it is unknown.</param>
 internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnapshot parent, RootKey? rootKey)

@@ -11,8 +11,8 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Restores a snapshot into an empty store of any engine and backend: first the rows, then the blobs under their original IDs. Objects whose data
-/// is missing or corrupt in the backup are reported as findings.
+/// Restores a snapshot into an empty store, which can use any metadata engine and storage backend. Restores the metadata rows first,
+/// and then the blobs under their original IDs. Reports each object whose data is missing or corrupt in the backup.
 /// </summary>
 internal sealed class StoreRestore(BackupRepository repository, IMetadataStore metadata, IObjectStorage storage, TimeProvider time)
 {

@@ -30,7 +30,8 @@ internal static class Timelines
                 continue;
             }
 
-            // Prefer a snapshot from this host, but accept others: containers are renamed, and the backup schedule moves between servers.
+            // Prefer a snapshot from this host, but accept one from another host. Containers get new host names, and another server can
+            // take over the backup schedule.
             if (head.Source?.Host == Environment.MachineName)
             {
                 return head;

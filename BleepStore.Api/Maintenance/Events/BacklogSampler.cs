@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Events;
 
 /// <summary>
-/// Measures the outbox (the queue of undelivered events) on a server that does not deliver events. It samples on request, and continuously
-/// only while a target's backlog is full.
+/// Measures the outbox (the queue of undelivered events) on a server that does not deliver events. It normally measures only when
+/// <see cref="RequestSample"/> is called. While a target's backlog is full, it measures continuously.
 /// </summary>
 internal sealed class BacklogSampler(DispatchContext context, ImmutableArray<string> targets)
 {
@@ -17,7 +17,7 @@ internal sealed class BacklogSampler(DispatchContext context, ImmutableArray<str
 
     public OutboxCounters Pending { get; private set; }
 
-    /// <summary>The targets for which writes must be rejected.</summary>
+    /// <summary>The targets whose backlog is full. Writes that generate events for them must be rejected.</summary>
     public ImmutableArray<string> FullTargets => _backlogs.FullTargets;
 
     public void RequestSample() => _signal.Set();

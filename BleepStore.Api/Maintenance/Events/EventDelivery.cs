@@ -28,7 +28,7 @@ internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEvent
     /// <summary>The Redis targets that get their client from dependency injection.</summary>
     public ImmutableArray<(string Name, SinkSettings Settings)> RedisTargets { get; init; } = [];
 
-    /// <summary>The accounts, by ID or number, that may use each restricted target.</summary>
+    /// <summary>For each target that is restricted to certain accounts, the IDs or numbers of those accounts.</summary>
     public ImmutableDictionary<string, ImmutableArray<string>> TargetAccounts { get; init; } = ImmutableDictionary<string, ImmutableArray<string>>.Empty;
 
     public static readonly DeliverySettings None = new([], GlobalTarget: null, new DispatchSettings());

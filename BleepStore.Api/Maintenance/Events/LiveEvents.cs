@@ -121,7 +121,7 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
             var (previousOwn, previous) = (OwnTarget, Targets);
             change();
 
-            // This name cannot collide with a configured target's, because configured names cannot contain a colon.
+            // This name cannot collide with the name of a configured target, because configured names cannot contain a colon.
             OwnTarget = _subscribers.IsEmpty ? null : OwnTarget ?? string.Create(CultureInfo.InvariantCulture, $"{Name}:{boot.Boot}:{++_sessions}:{metadata.PublishedSequence}");
             Targets = OwnTarget is null ? _peerTargets : _peerTargets.Add(OwnTarget);
             _ended.UnionWith(previous.Except(Targets, StringComparer.Ordinal));

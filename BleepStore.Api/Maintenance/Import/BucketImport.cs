@@ -3,8 +3,8 @@ using BleepStore.Api.Operations.Import;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>
-/// Imports one bucket. It applies the settings that protect data, then plans and copies each key, and applies the lifecycle rules last. Every step
-/// is atomic and can be repeated, so the command can be stopped at any point.
+/// Imports one bucket. It first applies the bucket settings that protect data, then plans and copies each key, and applies the
+/// lifecycle rules last. Every step is atomic and can be repeated, so the command can be stopped at any point.
 /// </summary>
 internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteBucket source, TargetBucket target, SettingsResponse bucket)
 {
@@ -20,7 +20,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
     /// <summary>Copies the bucket, and returns the step that applies its remaining settings.</summary>
     public static async Task<Func<Task>> RunAsync(ImportRun run, BucketMapping mapping, CancellationToken cancellationToken)
     {
-        // Nothing is written until the source has proven readable.
+        // Write nothing to the target before verifying that the source can be read.
         var source = await RemoteBucket.OpenAsync(run.Source, run.Retries, mapping.Source, mapping.Prefix, cancellationToken);
         var target = new TargetBucket(run.Target, run.Retries, mapping.Target);
         var settings = await RemoteSettings.ReadAsync(source, mapping.Target, await target.IsMinioModeAsync(cancellationToken), cancellationToken);
@@ -80,18 +80,18 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
 
         if (settings.MayHaveLocks && source.Listing.HasVersions && !(await MayReadAsync("retention") && await MayReadAsync("legal-hold")))
         {
-            throw new InvalidDataException("The credentials may not read locks, so the copies would be unprotected. Grant s3:GetObjectRetention and s3:GetObjectLegalHold.");
+            throw new InvalidDataException("The credentials cannot read Object Lock settings, so the copies would be unprotected. Grant s3:GetObjectRetention and s3:GetObjectLegalHold.");
         }
 
         if (!await MayReadAsync("tagging"))
         {
-            throw new InvalidDataException("The credentials may not read object tags. Grant s3:GetObjectTagging and s3:GetObjectVersionTagging.");
+            throw new InvalidDataException("The credentials cannot read object tags. Grant s3:GetObjectTagging and s3:GetObjectVersionTagging.");
         }
 
         if (source.HasAcls && !await MayReadAsync("acl"))
         {
             source.HasAcls = false;
-            run.Progress.NotPreserved($"bucket {source.Name}: object ACLs", "The credentials may not read them, so all versions are private. Grant s3:GetObjectAcl and s3:GetObjectVersionAcl.");
+            run.Progress.NotPreserved($"bucket {source.Name}: object ACLs", "The credentials cannot read them, so all versions are private. Grant s3:GetObjectAcl and s3:GetObjectVersionAcl.");
         }
 
         // One readable sample is enough. If access to an individual version is denied, that is reported when the version is copied.
@@ -107,9 +107,8 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             return;
         }
 
-        // The first pass skipped versions that are missing from the target, because they may have been deleted locally. The ledger
-        // (ImportLedger) can confirm such deletions only after it has seen all keys. The second pass now copies or reports each skipped
-        // version.
+        // The first pass skipped versions that are missing from the target, because a user may have deleted them there. ImportLedger
+        // can confirm such deletions only after it has seen all keys. The second pass now copies or reports each skipped version.
         var (isConfirmed, recopies) = (_ledger.IsConfirmed, _ledger.HasLateVersions);
         await run.ForEachKeyAsync(PlanAsync(cancellationToken), async plan =>
         {
@@ -157,7 +156,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
     }
 
-    /// <summary>Returns whether the target has the version, or had it before a local change.</summary>
+    /// <summary>Returns true if the target has the version, or if the target had it until a user deleted or overwrote it there.</summary>
     private async Task<bool> ApplyVersionAsync(VersionPlan version, CancellationToken cancellationToken)
     {
         switch (version.State)

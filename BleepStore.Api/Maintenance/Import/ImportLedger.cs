@@ -5,10 +5,12 @@ using BleepStore.Api.Operations.Import;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>
-/// Distinguishes a version that was deleted locally from one that was never imported, without storing a record for each version.
-/// A checkpoint summarizes the versions imported so far: their latest timestamp, their count and the sum of their hashes.
-/// A version can be older than the checkpoint and still not have been imported, because some servers timestamp an upload when it starts.
-/// To detect that case, the next run recomputes the count and the sum for all versions up to the checkpoint's timestamp.
+/// Tells whether a version that the target lacks was deleted there ("locally") or was never imported, without storing a record for each
+/// version. Each run saves a checkpoint that summarizes the versions imported so far: their latest timestamp, their count and the sum
+/// of their hashes.
+/// A version that is older than the checkpoint was usually imported, but not always. Some servers timestamp an upload when it starts,
+/// so a slow upload can appear later with an old timestamp. To detect that case, the next run recomputes the count and the sum for all
+/// versions up to the checkpoint's timestamp.
 /// </summary>
 internal sealed class ImportLedger(ImportCheckpoint? previous)
 {
@@ -21,7 +23,9 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     private Tally _accounted;
     private Tally _covered;
 
-    /// <summary>Whether a version that the target lacks was skipped because <see cref="Covers"/> returned true.</summary>
+    /// <summary>
+    /// True if the import skipped a version that the target lacks. It skips such a version when <see cref="Covers"/> returns true.
+    /// </summary>
     public bool HasSkipped { get; set; }
 
     /// <summary>Whether the recomputed count and sum match the previous checkpoint. If so, every version that the checkpoint covers was imported.</summary>
@@ -30,7 +34,10 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     /// <summary>Whether the source has gained versions that are dated before the previous checkpoint. Such versions were never imported.</summary>
     public bool HasLateVersions => _covered.Count > previous?.Count;
 
-    /// <summary>Returns whether a version was probably imported: it is not newer than the previous checkpoint and is not listed there as failed.</summary>
+    /// <summary>
+    /// Returns true if a version was probably imported earlier. The previous checkpoint must be at least as new as the version, and
+    /// must not list the version as failed.
+    /// </summary>
     public bool Covers(RemoteVersion version) => version.LastModified <= previous?.Through && !_failedBefore.Contains(DigestOf(version));
 
     /// <summary>Records a source version.</summary>

@@ -16,7 +16,7 @@ internal sealed record ImportOptions(bool IsDryRun, bool Deletes, bool RecopiesD
 /// <summary>Imports or verifies a set of buckets in parallel. A failure in one bucket does not stop the others.</summary>
 internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOptions options, ImportProgress progress, TimeProvider time) : IDisposable
 {
-    // Each bucket in progress holds a page of both listings.
+    // The limit bounds memory use: each bucket in progress holds one page of the source listing and one page of the target listing.
     private const int ParallelBuckets = 8;
 
     private readonly SemaphoreSlim _slots = new(options.Parallelism);

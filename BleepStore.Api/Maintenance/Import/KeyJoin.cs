@@ -4,7 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>The versions that one key has at the source and in the target, newest first.</summary>
-/// <param name="Source">Empty if the source's listing has not included the key so far. That does not prove that the key is absent.</param>
+/// <param name="Source">Empty if the source's listing has not included the key so far. The key may still exist, because the listing can
+/// be out of order.</param>
 internal sealed record KeyPair<TTarget>(string Key, List<RemoteVersion> Source, List<TTarget> Target);
 
 /// <summary>Pairs two listings by key while holding only one page of each.</summary>

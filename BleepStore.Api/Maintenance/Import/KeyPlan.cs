@@ -9,7 +9,10 @@ internal enum VersionState
     /// <summary>The target does not have the version.</summary>
     Missing,
 
-    /// <summary>The target has an older import of this version ID, or a copy that an earlier release stored under another ID.</summary>
+    /// <summary>
+    /// The target has an outdated copy: either an older import of this version ID, or a copy that an earlier BleepStore release stored
+    /// under another ID.
+    /// </summary>
     Outdated,
 
     /// <summary>The target has the version. Its attributes may differ.</summary>
@@ -27,7 +30,8 @@ internal sealed record VersionPlan(RemoteVersion Source, VersionState State, Sto
 
 /// <summary>Decides what to do with one key, from the two listings alone.</summary>
 /// <param name="Versions">The source's versions, newest first.</param>
-/// <param name="Unlisted">The versions that came from this source bucket and are not in its listing.</param>
+/// <param name="Unlisted">The target's versions that were imported from this source bucket but are missing from the source's
+/// listing.</param>
 internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> Unlisted)
 {
     // The spacing between the order values of versions with the same timestamp, so that other versions can be inserted between them.

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>Streams a response body from the source into a request to the target, without buffering it.</summary>
 /// <param name="size">The exact number of bytes that the source must send.</param>
-/// <param name="stall">Is canceled if the transfer makes no progress.</param>
+/// <param name="stall">The token source that is canceled if the transfer makes no progress.</param>
 internal sealed class RelayContent(HttpContent source, long size, CancellationTokenSource stall) : HttpContent
 {
     private const int BufferBytes = 256 << 10;

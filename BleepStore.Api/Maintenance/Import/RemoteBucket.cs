@@ -31,10 +31,10 @@ internal sealed class RemoteBucket
     /// <summary>Whether versions can have their own ACLs. If false, the ACL request for each version is skipped.</summary>
     public bool HasAcls { get; set; } = true;
 
-    /// <summary>Whether the server is MinIO, judging by its Server header or by the ownerless ACL that it returns.</summary>
+    /// <summary>Whether the server is MinIO. MinIO is recognized by its Server header, or by returning an ACL that has no owner.</summary>
     public bool IsMinio => Endpoint.IsMinio || _ownerId is "";
 
-    /// <summary>Opens a bucket and proves that it can be listed.</summary>
+    /// <summary>Opens a bucket and verifies that it can be listed.</summary>
     public static async Task<RemoteBucket> OpenAsync(S3Endpoint endpoint, ImportRetries retries, string name, string prefix, CancellationToken cancellationToken)
     {
         bool? isVersioned;
@@ -69,7 +69,10 @@ internal sealed class RemoteBucket
         }
     }
 
-    /// <summary>Reads the bucket's ACL in the portable form, and learns the bucket's owner. Returns null if the server has no ACLs.</summary>
+    /// <summary>
+    /// Reads the bucket's ACL and records the bucket's owner. In the result, the owner's ID is replaced with an empty string, so that
+    /// the ACL can be applied on another server. Returns null if the server has no ACLs.
+    /// </summary>
     public async Task<AccessControlList?> FindAclAsync(CancellationToken cancellationToken)
     {
         var document = await FindSettingAsync("acl", cancellationToken) is { } text ? S3Documents.Parse(text) : null;
@@ -164,7 +167,7 @@ internal sealed class RemoteBucket
             return Listing.IsUnversioned;
         }
 
-        // Some servers report a delete marker as a missing key, so only a listing can show that one exists.
+        // Some servers answer a GET for a delete marker as if the key did not exist. Use a listing to check whether the marker exists.
         if (isDeleteMarker)
         {
             return !await Listing.ListAsync(key, RemoteListing.PageSize, cancellationToken).AnyAsync(version => version.Key == key && version.VersionId == versionId, cancellationToken);
@@ -199,7 +202,7 @@ internal sealed class RemoteBucket
         }
         catch (S3CallException e) when (e.Status == HttpStatusCode.Forbidden)
         {
-            throw new InvalidDataException($"The credentials may not read the version's {(subresource == "acl" ? "ACL" : "tags")}.", e);
+            throw new InvalidDataException($"The credentials cannot read the version's {(subresource == "acl" ? "ACL" : "tags")}.", e);
         }
     }
 

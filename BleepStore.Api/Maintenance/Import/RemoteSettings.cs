@@ -33,7 +33,7 @@ internal sealed class RemoteSettings(bool isMinioMode)
     /// <summary>Whether the source server supports quotas, but this bucket's quota could not be read.</summary>
     public bool IsQuotaUnknown { get; private set; }
 
-    /// <summary>Whether a setting that may restrict public access could not be read.</summary>
+    /// <summary>Whether the import failed to read one of the settings that can restrict public access.</summary>
     public bool IsRestricted => new[] { ImportedSetting.Block, ImportedSetting.Ownership, ImportedSetting.Policy }.Any(name => !Documents.ContainsKey(name));
 
     /// <summary>Whether the bucket has Object Lock, or may have it.</summary>

@@ -5,7 +5,7 @@ using System.Xml.Linq;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>A request to an S3 server.</summary>
-/// <param name="Query">The parameters. Those with a null value are omitted.</param>
+/// <param name="Query">The query parameters. A parameter with a null value is omitted.</param>
 internal sealed record S3Call(HttpMethod Method, string? Bucket, string? Key, params (string Name, string? Value)[] Query)
 {
     /// <summary>Additional headers, with lowercase names.</summary>

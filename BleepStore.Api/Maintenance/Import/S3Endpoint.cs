@@ -53,7 +53,8 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
             using var request = Sign(call, signedRegion, await credentials.GetCredentialsAsync().WaitAsync(cancellationToken));
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
 
-            // A streamed body can take any time, so its sender watches for stalls.
+            // Sending a streamed body can take arbitrarily long, so such a request gets no timeout here. The caller detects a stalled
+            // transfer.
             timeout.CancelAfter(call.Content is null ? StallTimeout : Timeout.InfiniteTimeSpan);
             var response = await _client.SendAsync(request, timeout.Token);
             if (response.IsSuccessStatusCode)

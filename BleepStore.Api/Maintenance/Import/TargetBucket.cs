@@ -40,7 +40,7 @@ internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, s
     /// <summary>Sends a request about one version. Does not retry, because the content can be read only once.</summary>
     public async Task<VersionResponse> SendAsync(string action, VersionRequest request, HttpContent? content, CancellationToken cancellationToken)
     {
-        // Escaping non-ASCII text would make the largest valid tags and metadata exceed the server's header limit.
+        // Do not escape non-ASCII text. With escaping, the largest valid tags and metadata would exceed the server's header size limit.
         var json = new ArrayBufferWriter<byte>();
         await using (var writer = new Utf8JsonWriter(json, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
         {

@@ -42,8 +42,9 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
             return (ImportCount.Present, losses);
         }
 
-        // Copy the version again if its headers or encryption changed. Also recopy a null version that has no import mark (the record of
-        // what an import wrote). An earlier release copied such a version without its headers and encryption.
+        // Copy the version again if its headers or encryption changed. Also copy it again if it is the null version and has no
+        // ImportMark (the record of what an import wrote). In that case an earlier BleepStore release copied it, without its headers
+        // and encryption.
         if (stored is null ? plan.Source.VersionId == ObjectRecord.NullVersion : stored.Content != wanted.Content)
         {
             return (ImportCount.Copied, isDryRun ? losses : await CopyAsync(plan, cancellationToken));
@@ -125,7 +126,10 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         }
     }
 
-    /// <summary>Copies an object with the source's parts, or in ranges if <paramref name="parts"/> is null.</summary>
+    /// <summary>
+    /// Copies an object as a multipart upload. It uses the source's part boundaries, or fixed-size byte ranges if
+    /// <paramref name="parts"/> is null.
+    /// </summary>
     private async Task<List<string>> CopyPartsAsync(VersionPlan plan, int? parts, CancellationToken cancellationToken)
     {
         var (request, losses) = await DescribeAsync(plan, cancellationToken);

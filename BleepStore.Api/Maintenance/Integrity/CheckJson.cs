@@ -45,7 +45,7 @@ internal static class CheckJson
 
     public static string SnapshotLine(string name, string target) => Write(new SnapshotView("snapshot", name, target));
 
-    /// <summary>Updates the client's copy of a check from a server's <see cref="View"/> response and reports any new findings.</summary>
+    /// <summary>Updates the client's copy of a check from a server's <see cref="View"/> response, and reports any new findings.</summary>
     public static void ApplyRemoteStatus(CheckRun run, JsonElement view, ref int reported)
     {
         foreach (var finding in view.GetProperty("findings").EnumerateArray().Skip(reported))

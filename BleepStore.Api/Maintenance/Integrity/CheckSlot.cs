@@ -13,7 +13,7 @@ internal sealed class CheckSlot(string name, Action<Finding> onFinding, Action<C
     /// <summary>The running or last check; null before the first.</summary>
     public CheckRun? Run { get; private set; }
 
-    /// <summary>Completes when the running check, if any, has ended; never fails.</summary>
+    /// <summary>Completes when the running check, if any, has ended. The task never faults.</summary>
     public Task Completion
     {
         get
@@ -40,7 +40,7 @@ internal sealed class CheckSlot(string name, Action<Finding> onFinding, Action<C
             var stop = new CancellationTokenSource();
 #pragma warning restore CA2000
             (_stop, Run) = (stop, run);
-            // Checks perform synchronous I/O and can run for hours.
+            // Use a dedicated thread, because checks perform synchronous I/O and can run for hours.
             _completion = Task.Factory.StartNew(
                 () => RunAsync(run, check, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
             return run;

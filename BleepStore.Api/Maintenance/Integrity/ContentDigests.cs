@@ -11,7 +11,7 @@ internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
 {
     private const int Md5HexLength = 32;
 
-    /// <summary>The algorithm to compute along with MD5. Arbitrary if no checksum is stored.</summary>
+    /// <summary>The checksum algorithm to compute along with MD5. If no checksum is stored, the computed value is not used.</summary>
     public ChecksumAlgorithm Algorithm => Checksum is null ? ChecksumAlgorithm.Crc32 : (ChecksumAlgorithm)Checksum.Algorithm;
 
     /// <summary>Returns the digests of an object that is stored in one segment (one piece of data), or null for other objects.</summary>

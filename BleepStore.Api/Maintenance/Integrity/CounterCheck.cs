@@ -6,8 +6,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Compares a bucket's stored object and byte counts with totals from a scan of its versions and uploads. The scan is not atomic, so a mismatch is
-/// reported only if no write occurred during the scan. On a continuously busy store, the bucket is skipped.
+/// Compares a bucket's stored object and byte counts with totals from a scan of its versions and uploads. The scan is not atomic, so a
+/// mismatch is reported only if no write occurred during the scan. If writes occur during every attempt, the bucket is skipped.
 /// </summary>
 internal sealed class CounterCheck(FsckScope scope)
 {
@@ -61,7 +61,7 @@ internal sealed class CounterCheck(FsckScope scope)
         }
     }
 
-    // Versions and uploads are compared only if the bucket has been counted completely.
+    // The counters for noncurrent versions and uploads are compared only if they are complete, that is, if they cover the whole bucket.
     private static bool Matches(BucketUsage counters, BucketUsage sum) => counters.IsComplete ? counters == sum : counters.Counters == sum.Counters;
 
     private async ValueTask<BucketUsage> SumAsync(BucketRecord bucket, CancellationToken cancellationToken)

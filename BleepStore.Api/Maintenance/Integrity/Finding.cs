@@ -36,7 +36,10 @@ internal enum FindingKind
     /// <summary>A record references a blob owned by another record.</summary>
     OwnerWrong,
 
-    /// <summary>An owner row points to a record that is missing or does not reference the blob. A record may have been lost.</summary>
+    /// <summary>
+    /// An owner row (see <see cref="OwnerMissing"/>) points to a record that is missing or does not reference the blob. A record may
+    /// have been lost.
+    /// </summary>
     OwnerStray,
 
     /// <summary>An object's bucket does not exist.</summary>

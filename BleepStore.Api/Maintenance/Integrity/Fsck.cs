@@ -58,7 +58,9 @@ internal sealed class FsckScope(
 
     public SegmentProbe Probe { get; } = new(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), new Throttle(bytesPerSecond: 0, time));
 
-    /// <summary>Referenced blobs with a missing or incorrect owner row. Later phases skip them.</summary>
+    /// <summary>
+    /// Referenced blobs whose owner row, which maps the blob to its record, is missing or incorrect. Later phases skip these blobs.
+    /// </summary>
     public HashSet<UInt128> Disputed { get; } = [];
 
     /// <summary>IDs of uploads that are in progress or referenced by an object.</summary>

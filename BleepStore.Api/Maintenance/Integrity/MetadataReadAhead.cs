@@ -7,8 +7,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Loads the rows that an integrity check needs for a page of records. The lookups run concurrently, so a remote database combines them into a
-/// few requests. Each loaded row is returned once; any other lookup goes to the database. Nothing is loaded ahead from an embedded database.
+/// Loads the rows that an integrity check needs for a page of records. The lookups run concurrently, so a remote database combines them
+/// into a few requests. A loaded row is returned only once. Any other lookup goes to the database. With an embedded database, this
+/// class loads nothing in advance.
 /// </summary>
 /// <param name="isFsck">True to also load the rows that only fsck uses: blob owners, current objects and manifests.</param>
 internal sealed class MetadataReadAhead(IMetadataStore metadata, bool isFsck)
@@ -78,7 +79,8 @@ internal sealed class MetadataReadAhead(IMetadataStore metadata, bool isFsck)
         {
             yield return KeepAsync(_parts, (uploadId, 0), ListPartsAsync(uploadId, after: 0, cancellationToken));
 
-            // A manifest, which lists a multipart object's data, is stored in chunks. Most have only one, but fsck also looks for a second.
+            // A manifest, which lists a multipart object's parts, is stored in chunks. Most manifests have one chunk, but fsck always
+            // checks whether a second chunk exists.
             for (var chunk = 0; isFsck && chunk < 2; chunk++)
             {
                 yield return KeepAsync(_manifests, (uploadId, chunk), metadata.FindManifestChunkAsync(uploadId, chunk, cancellationToken));

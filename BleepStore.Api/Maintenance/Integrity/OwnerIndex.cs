@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Maps bucket and upload IDs to names for reports. The store has no such index, so the first upload lookup scans all versions. That lookup
-/// is needed only to report a problem with a part.
+/// Maps bucket IDs and upload IDs to names for reports. The store has no index by upload ID, so the first lookup of an upload scans all
+/// versions. Such a lookup is needed only to report a problem with a part.
 /// </summary>
 internal sealed class OwnerIndex(StoreScanner scanner)
 {

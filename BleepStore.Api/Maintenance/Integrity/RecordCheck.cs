@@ -22,7 +22,7 @@ internal sealed class RecordCheck(FsckScope scope)
             await CheckBucketAsync(bucket, expected, cancellationToken);
         }
 
-        // Uploads in deleted buckets are pending garbage collection.
+        // Count the uploads of deleted buckets as known, so that their parts are not reported. Garbage collection will remove them.
         foreach (var bucketId in await scope.Garbage.BucketsAsync(cancellationToken))
         {
             await foreach (var upload in scope.Scanner.UploadsAsync(bucketId, cancellationToken))
@@ -37,7 +37,7 @@ internal sealed class RecordCheck(FsckScope scope)
         var changes = (await scope.Metadata.ReadActivityAsync(cancellationToken)).Changes;
         var sum = CounterCheck.Zero;
 
-        // Scan uploads before objects so that an upload completed concurrently appears in at least one scan.
+        // Scan uploads before objects. If an upload is completed during the check, it then appears in at least one of the two scans.
         await foreach (var upload in scope.Scanner.UploadsAsync(bucket.BucketId, cancellationToken))
         {
             scope.ReachableUploads.Add(upload.UploadId);

@@ -37,7 +37,7 @@ internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options
             wait = options.Interval;
             if (checks.IsScrubPerNode)
             {
-                // A brief loss of quorum must not postpone the rest of the scrub by a whole interval.
+                // A scrub can fail because the cluster briefly loses its quorum. Retry soon instead of waiting for a whole interval.
                 await checks.Scrub.Completion.WaitAsync(stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 wait = checks.Scrub.Run is { State: CheckState.Failed } && RetryDelay < wait ? RetryDelay : wait;
             }

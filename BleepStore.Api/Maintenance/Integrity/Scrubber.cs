@@ -14,10 +14,11 @@ namespace BleepStore.Api.Maintenance.Integrity;
 internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums = false, UInt128? After = null);
 
 /// <summary>
-/// Reads and verifies all blobs in ID order, then all inline bodies (object data stored in the metadata), and reports corrupt objects. Only
-/// the current batch of blobs is pinned against garbage collection. Unreferenced blobs are skipped.
+/// Reads and verifies all blobs in ID order, then all inline bodies (object data stored in the metadata), and reports corrupt objects.
+/// Only the current batch of blobs is pinned (protected from garbage collection). Unreferenced blobs are skipped.
 /// </summary>
-/// <param name="pool">The disk pool, of which only this node's shards are verified and repaired. Null for other storage.</param>
+/// <param name="pool">The disk pool, or null for other storage. With a disk pool, only this node's shards are verified and
+/// repaired.</param>
 internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, ReaderRegistry readers, TimeProvider time, PoolObjectStorage? pool = null)
 {
     private const int OwnersPerPage = 500;
@@ -101,7 +102,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         var (bytes, damaged, isInDoubt) = await _shards.VerifyAsync(blob, cancellationToken);
         await throttle.WaitAsync(bytes, cancellationToken);
 
-        // Progress is measured in object data, which ProbeAsync counts itself.
+        // Progress is measured in bytes of object data. If ProbeAsync runs, it counts those bytes, so do not count them twice.
         var isProbed = settings.WithChecksums || isInDoubt;
         run.CountBytes(isProbed ? 0 : blob.Length);
         return (isProbed ? await ProbeAsync() : null) ?? (damaged > 0 ? await _shards.RepairAsync(blob.Id, damaged, cancellationToken) : null);

@@ -46,7 +46,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
             var key = await reader.FindServerManagedKeyAsync(encryption, cancellationToken);
             if (encryption is not null && key is null)
             {
-                // Map the range to the ciphertext: all of it, the first byte or the last byte.
+                // The key is unavailable, so read the ciphertext instead: all of it, its first byte or its last byte.
                 var end = EncryptedLayout.StoredLength(segment.Length);
                 var (from, to) = length == segment.Length ? (0, end) : offset == 0 ? (0, 1) : (end - 1, end);
                 await using var stored = await reader.OpenStoredAsync(segment, from, to - from, cancellationToken);

@@ -3,7 +3,10 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>Verifies and repairs a blob's shards on this node. A normal read would hide their corruption by using other shards, and never reads parity.</summary>
+/// <summary>
+/// Verifies and repairs the shards (erasure-coded pieces) of a blob that are on this node. A normal read cannot do this: it hides a
+/// corrupt shard by using other shards, and it does not check the parity shards.
+/// </summary>
 internal sealed class ShardScrub(PoolObjectStorage pool)
 {
     private const int RepairAttempts = 2;
@@ -28,7 +31,8 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         }
         catch (BlobCorruptException)
         {
-            // The locator is malformed. A read of the blob reports that error.
+            // The blob's locator (the string that records where its shards are) is malformed. The caller then reads the blob, and that
+            // read reports the error.
             return (0, 0, true);
         }
     }

@@ -7,7 +7,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Scans the store in pages. Only the current page's blobs are pinned, so a slow caller does not block garbage collection of other blobs.
+/// Scans the store in pages. Only the blobs of the current page are protected from garbage collection, so a slow caller does not delay
+/// the collection of other blobs.
 /// </summary>
 /// <param name="readAhead">Loads related rows for each page before the page is returned.</param>
 internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry readers, MetadataReadAhead? readAhead = null)

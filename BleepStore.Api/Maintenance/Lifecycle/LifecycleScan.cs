@@ -63,7 +63,7 @@ internal sealed class LifecycleScan
     /// <summary>The number of versions and uploads acted on.</summary>
     public int ActionCount { get; private set; }
 
-    /// <summary>The checkpoint up to which all due actions have been applied.</summary>
+    /// <summary>The checkpoint: the position in the bucket up to which all due actions have been applied.</summary>
     public LifecyclePlace Checkpoint { get; private set; }
 
     /// <summary>Resumes from a checkpoint saved under the same rules. Call before the first step.</summary>
@@ -216,7 +216,7 @@ internal sealed class LifecycleScan
     private bool IsExpired(ObjectRecord record, DateTimeOffset now)
         => LifecycleEvaluator.FindExpiration(_rules, record, _calendar) is var (at, _) && now >= at;
 
-    // A key's versions can span pages, so a key is complete only when the next one begins.
+    // A key's versions can span pages, so the scan has finished a key only when the next key begins.
     private void BeginKey(string key)
     {
         if (key != _key)

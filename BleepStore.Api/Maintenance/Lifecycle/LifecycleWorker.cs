@@ -10,8 +10,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Lifecycle;
 
 /// <summary>
-/// Applies lifecycle rules in repeated passes over all buckets, one page at a time. A pass retains its position after an error and saves a checkpoint
-/// every second so that it can resume after a restart.
+/// Applies lifecycle rules in repeated passes over all buckets, one page at a time. After an error, a pass continues from the same
+/// position. It also saves a checkpoint every second, so that it can resume after a restart.
 /// </summary>
 internal sealed partial class LifecycleWorker(
     IMetadataStore metadata, LifecycleSettings settings, LifecycleCounts counts, ICrashPoints crashPoints, TimeProvider time, ILogger<LifecycleWorker> logger,

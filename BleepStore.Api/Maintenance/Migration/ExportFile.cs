@@ -54,7 +54,7 @@ internal sealed class ExportFile
             }
             catch (Exception e) when (e is not (IOException or OutOfMemoryException))
             {
-                // A missing or null field fails wherever the record is first used, so the exception type varies.
+                // A missing or null field causes an exception wherever that field is first used, so the exception type varies.
                 var reason = e is JsonException or InvalidDataException or MetadataFormatException or RootKeyException ? e.Message : "A field is missing or has an invalid value.";
                 throw new InvalidDataException($"Entry {number} of section {ImportReport.Quote(section)} is invalid. {reason}", e);
             }

@@ -91,8 +91,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     }
 
     /// <summary>
-    /// Returns the exported secret wrapped for the target, or the stored secret if the exported one is missing or identical. Both secrets
-    /// are unwrapped, so a wrong root key on either side causes an exception.
+    /// Returns the exported secret, wrapped with the target's root key. Returns the stored secret instead if the export has no secret
+    /// or has the same one. Both secrets are unwrapped, so a wrong root key for either the export or the target causes an exception.
     /// </summary>
     private ReadOnlyMemory<byte> Rewrap(ReadOnlyMemory<byte> exported, ReadOnlyMemory<byte> stored, string context)
     {

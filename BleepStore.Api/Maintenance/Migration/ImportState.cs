@@ -7,8 +7,8 @@ namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>The metadata import state of a database. It is stored as JSON in a store property.</summary>
 /// <param name="Baseline">
-/// The creation time of the newest export, counting only exports that were imported before any server used the database. A row that is
-/// older than this time came from an export and was not written locally.
+/// The creation time of the newest imported export. Exports that were imported after a server first used the database do not count. A
+/// row that is older than this time therefore came from an export and was not written locally.
 /// </param>
 /// <param name="Pending">The import that has started but not finished, or null.</param>
 internal sealed record ImportState(DateTimeOffset? Baseline, PendingImport? Pending)
@@ -29,7 +29,10 @@ internal sealed record ImportState(DateTimeOffset? Baseline, PendingImport? Pend
     public string ToJson() => JsonSerializer.Serialize(this, ImportStateJson.Default.ImportState);
 }
 
-/// <summary>An unfinished import. Only an export that is at least as new and has the same sections can complete it.</summary>
+/// <summary>
+/// An unfinished import. To complete it, an export must be at least as new as the one that started it, and must include the same
+/// sections.
+/// </summary>
 /// <param name="RunId">A random value that distinguishes concurrent runs.</param>
 internal sealed record PendingImport(string RunId, DateTimeOffset? ExportedAt, string[] Sections);
 

@@ -6,7 +6,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>The export's and the database's copy of one row. Either may be absent.</summary>
+/// <summary>A row as it appears in the export and in the database. Either copy may be absent.</summary>
 internal sealed record RowPair(long Id, string Bucket, SnapshotRow? Exported, SnapshotRow? Stored)
 {
     public object Record => (Exported ?? Stored)!.Record;
@@ -24,9 +24,9 @@ internal enum ImportSet
 }
 
 /// <summary>
-/// A temporary SQLite database that pairs the rows of an export with those of the target, and stores the planned result of each pair.
-/// Rows can therefore appear in any order in the export, and memory use stays constant.
-/// SQLite unlinks the database file on creation, so a killed process leaves nothing behind. Not thread-safe.
+/// A temporary SQLite database that pairs the rows of an export with the rows of the target database, and stores the planned result of
+/// each pair. Because the pairing happens on disk, the export can list its rows in any order, and memory use stays constant. SQLite
+/// unlinks the database file on creation, so a killed process leaves nothing behind. Not thread-safe.
 /// </summary>
 internal sealed class ImportWorkspace : IDisposable
 {

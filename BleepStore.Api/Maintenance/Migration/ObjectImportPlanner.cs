@@ -6,8 +6,8 @@ using BleepStore.Metadata.Snapshots;
 namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>
-/// Plans the import of buckets, object versions and multipart uploads. A version or upload is kept or dropped together with its parts, and only kept
-/// if all of its data exists.
+/// Plans the import of buckets, object versions and multipart uploads. A version or upload is kept or dropped together with its parts.
+/// It is kept only if all of its data exists.
 /// </summary>
 /// <param name="isStorageChecked">Whether <see cref="ImportBlobCheck"/> has run.</param>
 internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked)
@@ -171,7 +171,10 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
                 : (part.Stored ?? part.Exported)!;
     }
 
-    /// <summary>Takes each blob's location from the side on which the disk pool relocated it last. The data may be gone from the other location.</summary>
+    /// <summary>
+    /// The disk pool can move a blob, so the export and the database may record different locations for it. This method takes the more
+    /// recent location, because the data may be gone from the older one.
+    /// </summary>
     private static (RowPair Pair, SnapshotRow Row) WithLatestLocations((RowPair Pair, SnapshotRow Row) entry)
     {
         var (pair, row) = entry;

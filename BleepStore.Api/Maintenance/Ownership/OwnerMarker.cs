@@ -26,7 +26,7 @@ internal sealed record OwnershipToken(long Generation, string? Nonce)
 internal sealed record DatabaseIdentity(string? Id, string? Path);
 
 /// <summary>The contents of the storage's owner file.</summary>
-/// <param name="Slot">The entry of the <see cref="OwnershipLedger"/> that tracks this storage.</param>
+/// <param name="Slot">The name of the entry in the <see cref="OwnershipLedger"/> that tracks this storage.</param>
 /// <param name="Storage">Where the storage was located when the file was written.</param>
 internal sealed record OwnerMarker(string Slot, OwnershipToken Token, DatabaseIdentity Database, string Storage)
 {

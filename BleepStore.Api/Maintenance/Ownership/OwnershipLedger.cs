@@ -10,8 +10,8 @@ namespace BleepStore.Api.Maintenance.Ownership;
 internal sealed record LedgerSlot(OwnershipToken[] Tokens, OwnershipToken? Conflict = null);
 
 /// <summary>
-/// Stores the accepted ownership tokens in the metadata. There is one slot for shared storage, or one per node in a cluster with local
-/// disks.
+/// Stores the accepted ownership tokens in the metadata (see <see cref="StorageOwnership"/>). Shared storage has a single entry, called
+/// a slot. A cluster with local disks has one slot per node.
 /// </summary>
 internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time)
 {

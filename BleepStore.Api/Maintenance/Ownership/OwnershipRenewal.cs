@@ -14,8 +14,8 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
-    // Remote and cluster storage renew less often. Cloud providers charge per request and limit the write rate of one object. In a cluster,
-    // every renewal is two Raft commits.
+    // With remote storage or in a cluster, the token is renewed less often. Cloud providers charge per request and limit the write rate
+    // of a single object. In a cluster, every renewal takes two Raft commits.
     private static readonly TimeSpan SharedInterval = TimeSpan.FromSeconds(5);
 
     // The renewal interval of an idle server with remote storage. An exact copy of the database holds the same ownership token, so the copy

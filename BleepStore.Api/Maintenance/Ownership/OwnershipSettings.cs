@@ -15,7 +15,9 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
     /// <summary>In a cluster with local disks, the id of the node whose replicas this storage holds; otherwise, null.</summary>
     public string? ReplicaOf { get; init; }
 
-    /// <summary>Returns true while some of the node's disks are offline. The latest token may then be on those disks only.</summary>
+    /// <summary>
+    /// Returns true while some of the node's disks are offline. The latest ownership token may then exist only on those disks.
+    /// </summary>
     public Func<bool> HasOfflineDisks { get; init; } = static () => false;
 
     /// <summary>The embedded database that is being converted to a cluster during this start.</summary>
@@ -62,8 +64,8 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
     }
 
     /// <summary>
-    /// Returns true if the token is accepted. An older token is also accepted on a cluster node's disk, because repair brings that disk up
-    /// to date.
+    /// Returns true if the token is in the accepted list. An older token is also accepted on a cluster node or while disks are offline,
+    /// because repair later brings the outdated disk up to date.
     /// </summary>
     public bool Accepts(OwnershipToken token, OwnershipToken[] accepted)
         => accepted.Contains(token) || (IsOlder(token, accepted) && (ReplicaOf is not null || HasOfflineDisks()));

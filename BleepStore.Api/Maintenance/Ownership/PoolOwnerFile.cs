@@ -5,8 +5,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>
-/// Keeps a copy of <c>owner.json</c> on every online disk of a node. The copy on a disk that was offline has an old ownership token, so a read returns the
-/// newest copy.
+/// Keeps a copy of <c>owner.json</c> on every online disk of a node. A disk that was offline has a copy with an old ownership token, so
+/// a read compares all copies and returns the newest.
 /// </summary>
 internal sealed class PoolOwnerFile(LocalDiskSet disks) : IOwnerFile
 {

@@ -62,7 +62,8 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         => ExclusivelyAsync(async () => await CheckAsync(cancellationToken) is not null, cancellationToken);
 
     /// <summary>
-    /// Replaces the token, which makes every existing copy of the metadata stale. On a mismatch, keeps the token and returns false.
+    /// Replaces the token, which makes every existing copy of the metadata stale. If the metadata does not own the storage, keeps the
+    /// token and returns false.
     /// </summary>
     public ValueTask<bool> RenewAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
         async () => await CheckAsync(cancellationToken) is { } marker && await AdvanceAsync(marker, cancellationToken), cancellationToken);
@@ -103,8 +104,8 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
     /// <summary>Updates <see cref="Mismatch"/>. Returns the owner file's contents, or null on a mismatch.</summary>
     private async ValueTask<OwnerMarker?> CheckAsync(CancellationToken cancellationToken)
     {
-        // A renewal writes the ledger and then the owner file. Reading them in the opposite order keeps a concurrent renewal from looking
-        // like a mismatch.
+        // A renewal writes the ledger first and the owner file second. Read the owner file first, so that a concurrent renewal does not
+        // look like a mismatch.
         var marker = await ReadMarkerAsync(cancellationToken);
         var slots = await _ledger.ReadAsync(cancellationToken);
         var mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));

@@ -9,8 +9,9 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Maintenance.Pool;
 
 /// <summary>
-/// Stores the disk pool's state in the metadata. A part counts as in use until the garbage collector removes its row, because the row does not show
-/// whether its upload was aborted or its object deleted. The query methods ignore a request's choice of local reads.
+/// Stores the disk pool's state in the metadata. A multipart upload's part counts as in use until the garbage collector removes its
+/// row, because the row does not show whether the upload was aborted or the object was deleted. Queries always read the latest
+/// metadata, even if the current request allows possibly stale local reads.
 /// </summary>
 internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider time) : IPoolCatalog
 {
@@ -130,13 +131,14 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 
         try
         {
-            // In a shared database, a query can miss a version that keeps changing between current and noncurrent. Callers delete the shards of a blob that is
-            // not in use, so this method confirms the query's result with a command, which is isolated from concurrent changes.
+            // In a shared database, the query above can miss a version that keeps changing between current and noncurrent. The caller
+            // would then consider the blob unused and delete its shards. To prevent that, repeat the lookup as a command, which is
+            // isolated from concurrent changes.
             return metadata.IsShared ? await metadata.ExecuteAsync(new FindBlobSegment { Time = time.GetUtcNow(), Owner = owner }, cancellationToken) : null;
         }
         catch (MetadataUnavailableException e) when (e.IsReadOnly)
         {
-            // A read-only process deletes nothing.
+            // A read-only process cannot run the command. It also deletes nothing, so an unconfirmed result is harmless.
             return null;
         }
     }

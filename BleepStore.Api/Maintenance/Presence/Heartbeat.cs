@@ -8,10 +8,10 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Maintenance.Presence;
 
 /// <summary>
-/// Exchanges heartbeats and active reader information between servers that share a store, and tracks which server is the maintenance
-/// leader, the one that runs background work. A server that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no
-/// longer commit writes. Its leadership lease expires before the eviction. A standalone server is always the leader and sends no
-/// heartbeats.
+/// Exchanges heartbeats between servers that share a store. A heartbeat also lists the data that the server is reading, which garbage
+/// collection must keep. This class also tracks which server is the maintenance leader, the one that runs background work. A server
+/// that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no longer commit writes. If it was the leader, its lease
+/// expires before the eviction. A standalone server is always the leader and sends no heartbeats.
 /// </summary>
 internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger)
     : BackgroundService, IHealthCondition
@@ -38,7 +38,8 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     /// <summary>True while this server holds the exclusive maintenance lease.</summary>
     public bool IsLeader => !metadata.IsShared || (_isLeader && time.GetElapsedTime(Interlocked.Read(ref _reportedAt)) < LeaseDuration);
 
-    // Databases that charge per request get half as many heartbeats. The maintenance lease still outlasts two missed heartbeats.
+    // Send half as many heartbeats to databases that charge per request. The leader's lease is still long enough to survive two missed
+    // heartbeats.
     private TimeSpan Interval => TimeSpan.FromSeconds(metadata.Engine is "dynamodb" or "firestore" or "cosmos" ? 6 : 3);
 
     public string Name => "metadata_writes";
@@ -130,8 +131,8 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     private async Task SendHeartbeatAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        // Get the oldest reader's sequence number before the list of blobs in use. A reader records its blobs before it releases its
-        // sequence number, so this order misses no reader.
+        // A reader first protects its data from garbage collection with a commit sequence number. It later records the blobs that it
+        // uses, and then releases the number. Read the oldest sequence number first and the blobs second, so that no reader is missed.
         var oldest = readers.OldestHere(metadata.PublishedSequence);
         var (blobs, uploads) = readers.NamedHere(ref oldest);
         var (role, asOf, servers) = await metadata.ExecuteAsync(

@@ -64,8 +64,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
     }
 
     /// <summary>
-    /// Selects a snapshot. If several copies of the store have written to the target (see <see cref="Timelines"/>), another copy's snapshot can be
-    /// selected only by its full name.
+    /// Selects a snapshot. Several copies of the store may have written to the target (see <see cref="Timelines"/>). To select a
+    /// snapshot that another copy wrote, the operator must give its full name.
     /// </summary>
     private async Task<string> SelectSnapshotAsync(BackupRepository repository, string? selector, CancellationToken cancellationToken)
     {

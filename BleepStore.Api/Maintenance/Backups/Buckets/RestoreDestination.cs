@@ -58,8 +58,8 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
         return bucket;
     }
 
-    // A version that was originally imported has another server's version ID. Some requests accept such an ID only if the bucket has an
-    // import state, so give the bucket an empty import state.
+    // A version that was originally imported has another server's version ID. Some requests accept such an ID only if the bucket is
+    // recorded as the target of an import, so store an empty import record (BucketImportState) for the bucket.
     private async Task AllowImportedVersionIdsAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
         var command = new SetBucketConfiguration

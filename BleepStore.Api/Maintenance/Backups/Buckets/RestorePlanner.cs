@@ -69,7 +69,8 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
 
     private static bool HasSameContent(ObjectRecord x, ObjectRecord y) => (x.IsDeleteMarker, x.ETag, x.Size) == (y.IsDeleteMarker, y.ETag, y.Size);
 
-    // Customer keys are not stored, so only an identical record proves that two SSE-C objects use the same key.
+    // The server does not store SSE-C keys. Two SSE-C objects are therefore known to use the same key only if their encryption records
+    // are identical.
     private static bool HasSameEncryption(ObjectRecord x, ObjectRecord y) => x.Encryption?.Mode == y.Encryption?.Mode && x.Encryption?.Mode switch
     {
         EncryptionMode.SseC => x.Encryption == y.Encryption,

@@ -110,7 +110,7 @@ internal sealed class FolderTarget : IBackupTarget, IFatalErrors
                 names.Sync();
             }
 
-            // Top-level folders stay because another process may be about to write to them.
+            // Never delete a top-level folder, because another process may be about to write to it.
             if (name.AsSpan().Count('/') > 1 && !_files.List(directory).Any())
             {
                 Directory.Delete(directory);
