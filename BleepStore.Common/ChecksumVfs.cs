@@ -44,7 +44,8 @@ internal static unsafe partial class ChecksumVfs
     {
         StateOf(database)->IsNew = true;
 
-        // If an interrupted startup already wrote the first page, leave the file as it is: that page determines whether the file has checksums.
+        // An interrupted startup may already have written the first page. In that case, leave the file unchanged, because the first
+        // page determines whether the file has checksums.
         if (database.QueryInt64("PRAGMA page_count") == 0)
         {
             ReserveTrailers(database);
@@ -126,8 +127,9 @@ internal static unsafe partial class ChecksumVfs
             new Span<byte>(buffer + WalSaltOffset, sizeof(ulong)).Clear();
         }
 
-        // Skip verification for a partial page or a failed read. A short read is still verified, because it means truncation. The exception
-        // is a new database, in which SQLite reads pages that it has not written yet.
+        // Skip verification for a partial page or a failed read. A short read is still verified, because it means that the file is
+        // truncated. In a new database, however, short reads are normal and are not verified: SQLite reads pages that it has not
+        // written yet.
         if (count != PageBytes || (code != raw.SQLITE_OK && (code != raw.SQLITE_IOERR_SHORT_READ || state->IsNew)))
         {
             return code;

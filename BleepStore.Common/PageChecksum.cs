@@ -17,7 +17,10 @@ internal static class PageChecksum
     private const int ContentBytes = PageBytes - TrailerBytes;
     private const uint Marker = 0xB1EE9500;
 
-    /// <summary>Returns true if the first page belongs to a database with checksums. No single bit flip can turn the result to false.</summary>
+    /// <summary>
+    /// Returns true if the first page belongs to a database with checksums. The result stays true if any single bit of the page is
+    /// flipped.
+    /// </summary>
     public static bool IsEnabled(ReadOnlySpan<byte> firstPage)
         => NumberOf(firstPage) == 1 || (HasSpaceForTrailers(firstPage) && firstPage[ContentBytes..].ContainsAnyExcept((byte)0));
 
@@ -31,8 +34,9 @@ internal static class PageChecksum
         => NumberOf(page) == number && MemoryMarshal.Read<uint>(page[(ContentBytes + sizeof(uint))..]) == Compute(page, number);
 
     /// <summary>
-    /// Verifies the page in a WAL frame against the page number in the frame's header. SQLite's own frame checksum is not enough: trailers are built
-    /// to leave that checksum unchanged, so SQLite accepts a frame whose trailer never reached the disk.
+    /// Verifies the page in a WAL frame against the page number in the frame's header. SQLite's own frame checksum is not enough.
+    /// <see cref="Write"/> builds each trailer so that it leaves that checksum unchanged, so SQLite would accept a frame whose trailer
+    /// never reached the disk.
     /// </summary>
     public static bool IsValidFrame(ReadOnlySpan<byte> frame) => IsValid(frame[^PageBytes..], BinaryPrimitives.ReadUInt32BigEndian(frame));
 
@@ -54,8 +58,9 @@ internal static class PageChecksum
         => number == 1 || IsWalFlagPage(page) ? HashWithoutToolFields(page, number) : Hash(page[..ContentBytes], number);
 
     /// <summary>
-    /// Recognizes the page that holds the "WAL needed" flag, which reveals a database copied without its WAL. The flag is in the metadata's
-    /// <c>journal</c> table. Its page is a table leaf whose only cell is the row (1, 0) or (1, 1).
+    /// Recognizes the page that holds the "WAL needed" flag. BleepStore uses that flag to detect a database that was copied without its
+    /// WAL. The flag is stored in the metadata's <c>journal</c> table. Its page is a table leaf whose only cell is the row (1, 0) or
+    /// (1, 1).
     /// </summary>
     public static bool IsWalFlagPage(ReadOnlySpan<byte> page)
         => page[..ContentBytes] is [0x0D, 0, 0, 0, 1, 0x0F, 0xEB, .., 3, 1, 3, 0, 8 or 9];

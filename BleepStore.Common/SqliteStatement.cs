@@ -7,7 +7,7 @@ namespace BleepStore.Common;
 /// <summary>A prepared statement: bind its parameters in order, then run or step it, then reset it.</summary>
 internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDisposable
 {
-    /// <summary>Throws on invalid Unicode, because replacement characters could merge two distinct keys.</summary>
+    /// <summary>A UTF-8 encoding that throws on invalid Unicode. Replacing invalid characters could make two distinct keys equal.</summary>
     public static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private sqlite3_stmt? _handle;

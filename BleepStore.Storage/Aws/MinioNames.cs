@@ -3,8 +3,8 @@ using System.Text;
 namespace BleepStore.Storage.Aws;
 
 /// <summary>
-/// Recognizes the keys that MinIO can store. MinIO maps each path segment to a directory. It reports an invalid key only when the upload
-/// completes, or not at all, so keys must be checked in advance.
+/// Recognizes the keys that MinIO can store. MinIO maps each path segment to a directory. It reports an invalid key only when the
+/// upload completes, and sometimes does not report it at all, so keys must be checked in advance.
 /// </summary>
 internal static class MinioNames
 {

@@ -9,7 +9,8 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Aws;
 
 /// <summary>Stores blobs in an Amazon S3 or S3-compatible bucket, optionally under a key prefix.</summary>
-/// <param name="client">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> retries. Owned by this instance.</param>
+/// <param name="client">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries. This instance takes
+/// ownership of the client.</param>
 internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
@@ -212,8 +213,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     }
 
     /// <summary>
-    /// Finds this store's uploads on MinIO. MinIO treats a prefix as an exact key, but returns all uploads in one page if the prefix is
-    /// omitted.
+    /// Finds this store's uploads on MinIO. In ListMultipartUploads, MinIO treats the prefix as an exact key. Without a prefix, it
+    /// returns all uploads in one page, so this method omits the prefix and filters the result.
     /// </summary>
     private async Task<List<MultipartUpload>> ListUploadsWithoutPrefixAsync(CancellationToken cancellationToken)
     {

@@ -10,7 +10,7 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Azure;
 
 /// <summary>Stores blobs in an Azure Blob Storage container, optionally under a name prefix.</summary>
-/// <param name="container">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> retries.</param>
+/// <param name="container">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries.</param>
 internal sealed class AzureBlobProvider(BlobContainerClient container, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>
@@ -28,7 +28,10 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     public int MaximumParts => 50_000;
 
-    /// <summary>False, because Azure's uncommitted blocks belong to a blob name, not to an upload, and any write to that name discards them.</summary>
+    /// <summary>
+    /// False for Azure. Its uncommitted blocks belong to a blob name rather than to an upload, and any write to that name discards
+    /// them.
+    /// </summary>
     public bool IsolatesUploads => false;
 
     /// <summary>Writes a probe blob, because only a write response shows whether versioning is enabled.</summary>
@@ -100,8 +103,9 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     }
 
     /// <summary>
-    /// Deletes one version, or the blob and its snapshots if no version is given. Azure cannot delete the current version by id, so this method first
-    /// makes that version noncurrent by deleting the blob by name. That step is skipped if the blob has been overwritten.
+    /// Deletes one version, or the blob and its snapshots if no version is given. Azure cannot delete the current version by id. In
+    /// that case, this method first deletes the blob by name, which makes the version noncurrent, and then deletes the version. The
+    /// first step is skipped if the blob has been overwritten in the meantime.
     /// </summary>
     public async Task DeleteAsync(ObjectName name, CancellationToken cancellationToken)
     {

@@ -12,7 +12,9 @@ public sealed class DurabilityLostException(string path, Exception? innerExcepti
 /// <summary>Handles errors that require the process to terminate.</summary>
 public interface IFatalErrors
 {
-    /// <summary>Terminates the process. Returns only in tests; the caller then throws <paramref name="exception"/>.</summary>
+    /// <summary>
+    /// Terminates the process. A test implementation returns instead, and the caller then throws <paramref name="exception"/>.
+    /// </summary>
     void End(Exception exception);
 }
 

@@ -26,8 +26,8 @@ public interface IFileSystem
     bool CreateDirectory(string path);
 
     /// <summary>
-    /// Renames within one file system. Throws <see cref="IOException"/> when <paramref name="to"/> exists; durable after a directory
-    /// sync.
+    /// Renames a file within one file system. Throws <see cref="IOException"/> if <paramref name="to"/> exists. The rename is durable
+    /// after a directory sync.
     /// </summary>
     void Rename(string from, string to);
 
@@ -76,8 +76,9 @@ public interface IStorageFile : IDisposable
     void Sync();
 
     /// <summary>
-    /// Drops the file's clean pages from the page cache. Call this before overwriting a file left by an earlier process: after a failed
-    /// sync, the cache may hold data that never reached the disk, and new data written over those cached pages may be lost as well.
+    /// Drops the file's clean pages from the page cache. Call this before overwriting a file that an earlier process left behind. If a
+    /// sync failed in that process, the cache may hold data that never reached the disk. New data that is written over those cached
+    /// pages may be lost as well.
     /// </summary>
     void Forget()
     {

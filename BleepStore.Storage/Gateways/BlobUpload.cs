@@ -16,7 +16,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
 
     private readonly long _partSize = PartSizeOf(provider.MaximumParts, declaredLength);
 
-    // On some providers, concurrent uploads to the same name interfere. For those, upload the parts to a staging object whose name is the unique blob id.
+    // On some providers, concurrent uploads to the same name interfere with each other. On those providers, upload the parts to a
+    // staging object that is named after the unique blob id.
     private readonly NewObject _partsTarget = target.Blob is { } blob && !provider.IsolatesUploads ? new NewObject(blob.ToString()) : target;
     private Part _part = new();
     private IProviderUpload? _upload;
@@ -165,8 +166,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
     }
 
     /// <summary>
-    /// Wraps a request that creates the target object. If the object's name is its S3 key, repeating the request could create a duplicate version, so
-    /// a retry first checks whether the previous attempt succeeded.
+    /// Wraps a request that creates the target object. If the object is named after its S3 key, repeating the request could create a
+    /// duplicate version. A retry therefore first checks whether the previous attempt succeeded.
     /// </summary>
     private Func<CancellationToken, Task<string>> WithoutDuplicates(Func<CancellationToken, Task<string>> create)
     {
@@ -175,8 +176,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
     }
 
     /// <summary>
-    /// Returns the version created by an attempt whose response was lost, or null. This upload is the blob's only writer, so a matching
-    /// object must come from one of its attempts.
+    /// Looks for the object after the response to an attempt was lost. Returns its version if the attempt succeeded, or null otherwise.
+    /// This upload is the blob's only writer, so a matching object must come from one of its attempts.
     /// </summary>
     private async Task<string?> FindUploadedVersionAsync(NewObject expected, CancellationToken cancellationToken)
     {

@@ -45,12 +45,12 @@ public sealed class GatewayObjectStorage : IObjectStorage
     /// <summary>The naming scheme for provider objects.</summary>
     public ObjectNaming Naming { get; }
 
-    /// <summary>The id of the owning store (32 hex digits), or null if the location is unclaimed.</summary>
+    /// <summary>The id of the store that owns this storage location (32 hex digits), or null if no store owns it yet.</summary>
     public string? StoreId => _identity?.StoreId;
 
     /// <summary>
-    /// The highest boot number recorded in <c>store.json</c>, or 0 if the location is unclaimed. Each server start gets a higher boot
-    /// number. Before a server writes any blobs, it ensures that the recorded number is at least its own.
+    /// The highest boot number recorded in <c>store.json</c>, or 0 if no store owns this location yet. Each server start gets a higher
+    /// boot number. Before a server writes any blobs, it ensures that the recorded number is at least as high as its own boot number.
     /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
@@ -85,7 +85,10 @@ public sealed class GatewayObjectStorage : IObjectStorage
         }
     }
 
-    /// <summary>Durably claims the location for this store and boot (server run). Call this before writing blobs.</summary>
+    /// <summary>
+    /// Durably records in <c>store.json</c> that this store owns the location, along with the boot number of this server run. Call this
+    /// before writing blobs.
+    /// </summary>
     /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
     /// <exception cref="ForeignStoreException">The location belongs to another store. Nothing was changed.</exception>
@@ -149,8 +152,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     /// <inheritdoc/>
     /// <remarks>
-    /// The provider copies a whole blob itself, so the checksums are not verified. Any corruption is copied too, and is detected when the
-    /// copy is read.
+    /// A copy of a whole blob is made by the provider, so the checksums are not verified. Any corruption is copied too, and is detected
+    /// when the copy is read.
     /// </remarks>
     public async ValueTask<StoredBlob> CopyAsync(
         StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)

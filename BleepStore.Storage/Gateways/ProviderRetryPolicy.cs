@@ -14,7 +14,10 @@ internal sealed record ProviderTimeouts
     /// <summary>The upper limit of the retry delay.</summary>
     public TimeSpan MaxRetryDelay { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a throttled request is retried. Providers throttle while they scale up, which outlasts a few quick attempts.</summary>
+    /// <summary>
+    /// How long a throttled request is retried. Providers throttle while they scale up, and scaling takes longer than a few quick
+    /// attempts.
+    /// </summary>
     public TimeSpan Throttling { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>A request times out when no data is sent or received for this long.</summary>

@@ -13,7 +13,8 @@ namespace BleepStore.Storage.Gcp;
 /// Stores blobs in a Google Cloud Storage bucket, optionally under a name prefix. Data is streamed directly through the SDK's HttpClient,
 /// because the SDK's download API writes to a stream instead of returning one, and its upload API reads ahead.
 /// </summary>
-/// <param name="service">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> retries. Owned by this instance.</param>
+/// <param name="service">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries. This instance takes
+/// ownership of the client.</param>
 internal sealed class GcsBlobProvider(StorageService service, string bucket, string prefix) : IBlobProvider
 {
     /// <summary>The <see cref="StoredBlob.Backend"/> value for this provider.</summary>

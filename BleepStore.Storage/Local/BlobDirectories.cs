@@ -113,7 +113,7 @@ internal sealed class BlobDirectories : IDisposable
         try
         {
             _crashPoints.Hit(BlobCrashPoints.Deleted);
-            // Sync even if the files were already gone: the process that unlinked them may have crashed before syncing.
+            // Sync even if the files were already gone. The process that unlinked them may have crashed before syncing.
             if (Volatile.Read(ref _present[index]))
             {
                 Open(index).Sync();

@@ -12,13 +12,16 @@ namespace BleepStore.Storage.Local;
 /// </summary>
 internal sealed class BlobWriter : IDisposable
 {
-    /// <summary>Four 64 KiB checksum blocks: large enough to amortize the system call, small enough to stay in the CPU cache.</summary>
+    /// <summary>
+    /// The size of four 64 KiB frames. That is large enough to amortize the system call and small enough to stay in the CPU cache.
+    /// </summary>
     public const int BufferSize = 4 * BlobLayout.FrameSize;
 
     // Starting writeback early overlaps disk I/O with hashing and shortens the final sync.
     private const long WritebackStride = 1024 * 1024;
 
-    // A large upload releases its cached pages as they reach the disk. It then reuses those pages instead of evicting other data.
+    // During a large upload, the file's pages are dropped from the page cache once they reach the disk. The upload then reuses that
+    // memory instead of evicting other data.
     private const long EvictionStride = 4 * WritebackStride;
 
     private readonly IStorageFile _file;

@@ -7,13 +7,14 @@ namespace BleepStore.Storage.Local;
 
 /// <summary>
 /// Stores blobs on the local file system. Small blobs of known length are appended to shared files called packs (see
-/// <see cref="PackStore"/>), and their locator records the pack and offset. Every other blob is a separate file,
-/// <c>{root}/{last two hex digits}/{blob id}</c>, in the <see cref="BlobLayout"/> format. The file is written under a temporary name,
-/// synced and then renamed, so a partial blob is never visible.
+/// <see cref="PackStore"/>). For those blobs, <see cref="StoredBlob.Locator"/> records the pack and the offset. Every other blob is a
+/// separate file, <c>{root}/{last two hex digits}/{blob id}</c>, in the <see cref="BlobLayout"/> format. The file is written under a
+/// temporary name, synced and then renamed, so a partial blob is never visible.
 /// </summary>
 /// <remarks>
-/// A delete must be durable when it returns, because the caller then drops its record of the blob. The scan for unreferenced blobs checks
-/// each server run's blobs only once, so a blob that reappeared after a crash could use space forever.
+/// A delete must be durable when it returns, because the caller then drops its record of the blob. If the blob reappeared after a
+/// crash, nothing would refer to it. It could then use space forever, because the scan for unreferenced blobs checks the blobs of each
+/// server run only once.
 /// </remarks>
 public sealed class LocalObjectStorage : IObjectStorage
 {
@@ -77,7 +78,8 @@ public sealed class LocalObjectStorage : IObjectStorage
         => WriteFileAsync(new BlobAddress("", "", id), content, length, mayReplace: true, cancellationToken);
 
     /// <summary>
-    /// Throws if the storage root has disappeared, for example after an unmount. Blobs would then appear to be missing although they still exist.
+    /// Throws if the storage root has disappeared, for example after an unmount. Without this check, blobs that still exist would
+    /// appear to be missing.
     /// </summary>
     internal void RequireMounted()
     {

@@ -54,7 +54,10 @@ public sealed class StorageRoot : IDisposable
 
     internal IFileSystem FileSystem { get; }
 
-    /// <summary>Numbers the packs of this boot. A root that is reopened during a boot must continue with the same counter.</summary>
+    /// <summary>
+    /// The counter that numbers the packs created in this boot (server run). If the root is reopened in the same boot, it must keep
+    /// using this counter.
+    /// </summary>
     internal StrongBox<uint> PackSequence { get; set; } = new();
 
     internal string Temporary { get; }
@@ -64,7 +67,8 @@ public sealed class StorageRoot : IDisposable
     internal string Packs { get; }
 
     /// <summary>
-    /// False for a read-only root last written by a release that did not support packs (files that hold many small blobs).
+    /// Whether the root has a directory for packs (files that hold many small blobs). It is missing only if the root is open read-only
+    /// and was last written by a release that did not support packs.
     /// </summary>
     internal bool HasPacks => Directories().Contains(PackDirectory);
 
@@ -113,7 +117,10 @@ public sealed class StorageRoot : IDisposable
         }
     }
 
-    /// <summary>Durably claims the root for this store and boot (server run). Call this before writing blobs.</summary>
+    /// <summary>
+    /// Durably records in <c>store.json</c> that this store owns the root, along with the boot number of this server run. Call this
+    /// before writing blobs.
+    /// </summary>
     /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/> so that blob ids are not reused.</param>
     /// <exception cref="ForeignStoreException">The root belongs to another store; nothing was changed.</exception>

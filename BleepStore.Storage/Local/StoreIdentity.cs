@@ -3,8 +3,9 @@ using System.Text.Json;
 namespace BleepStore.Storage.Local;
 
 /// <summary>
-/// The content of <c>store.json</c>: the ID of the store that owns the storage, and the highest boot number recorded so far. Each server
-/// start gets a higher boot number. Before a server writes any blobs, it ensures that the recorded number is at least its own.
+/// The content of <c>store.json</c>: the ID of the store that owns the storage, and the highest boot number recorded so far. Each
+/// server start gets a higher boot number. Before a server writes any blobs, it ensures that the recorded number is at least as high as
+/// its own boot number.
 /// </summary>
 internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
 {

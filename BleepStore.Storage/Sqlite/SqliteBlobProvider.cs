@@ -5,9 +5,10 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Sqlite;
 
 /// <summary>
-/// Stores objects as 64 KiB blocks, called frames, in an exclusively locked SQLite database. Each object name points to a content number
-/// that identifies its frames, so a copy shares the frames of its source. The <c>dead</c> table lists unreferenced content: incomplete
-/// uploads and deleted objects that are not yet purged.
+/// Stores objects in an exclusively locked SQLite database, split into 64 KiB blocks called frames. Each object name maps to a content
+/// number, which identifies the object's frames. A copy gets the same content number, so it shares the frames of its source. The
+/// <c>dead</c> table lists content that no name refers to: incomplete uploads, and deleted objects whose frames have not been purged
+/// yet.
 /// </summary>
 internal sealed class SqliteBlobProvider : IBlobProvider
 {
@@ -113,7 +114,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         (long Number, long Length) found;
         lock (_reads)
         {
-            // Register the read under the lock so that the content cannot be purged first.
+            // Look up the content and register the read under one lock, so that the content cannot be purged between the two steps.
             found = Read(reader => Find(reader, name.Name));
             _reads[found.Number] = _reads.GetValueOrDefault(found.Number) + 1;
         }

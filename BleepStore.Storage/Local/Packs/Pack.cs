@@ -56,7 +56,9 @@ internal sealed class Pack
     /// <summary>The time of the last read, as <see cref="Environment.TickCount64"/>.</summary>
     public long LastUsed { get; private set; }
 
-    /// <summary>Leases the open file, or returns null if the pack was deleted. The caller must dispose the lease.</summary>
+    /// <summary>
+    /// Returns a counted reference to the open file, or null if the pack was deleted. The caller must dispose the result.
+    /// </summary>
     public PackFile? Lease()
     {
         LastUsed = Environment.TickCount64;
@@ -107,7 +109,9 @@ internal sealed class Pack
         return deletion.Task;
     }
 
-    /// <summary>Returns the current table, or null if the pack is missing or its header is unreadable.</summary>
+    /// <summary>
+    /// Returns the current table (the index of the pack's entries), or null if the pack is missing or its header is unreadable.
+    /// </summary>
     public PackTable? ReadTable()
     {
         using var file = Lease();
@@ -179,7 +183,10 @@ internal sealed class Pack
         }
     }
 
-    /// <summary>Stops appends after an error. Data beyond the known entries was never acknowledged. Writes nothing, because the disk may have failed.</summary>
+    /// <summary>
+    /// Stops appends after an error. Any data after the known entries can be ignored, because it was never acknowledged. This method
+    /// writes nothing, because the disk may have failed.
+    /// </summary>
     public void Abandon()
     {
         lock (ChangeLock)
@@ -222,8 +229,8 @@ internal sealed class Pack
 
     /// <summary>Deletes the pack if it has no live blobs.</summary>
     /// <remarks>
-    /// An earlier process may have marked the blobs as deleted without syncing the marks, so a power loss could bring the blobs back. This
-    /// method therefore syncs the directory before it reports the blobs as deleted.
+    /// An earlier process may have marked the blobs as deleted in the pack without syncing it, so a power loss could bring the blobs
+    /// back. This method therefore syncs the directory after it deletes the pack file, before the blobs are reported as deleted.
     /// </remarks>
     public void RemoveIfEmpty()
     {

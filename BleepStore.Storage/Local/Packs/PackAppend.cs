@@ -72,10 +72,13 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
         }
     }
 
-    /// <summary>Claims the entry for writing. Returns false if it was canceled, in which case its buffer may have been released.</summary>
+    /// <summary>
+    /// Reserves the entry for the appender to write. Returns false if the append was canceled, in which case its buffer may have been
+    /// released.
+    /// </summary>
     public bool TryTake() => Interlocked.CompareExchange(ref _state, Taken, Waiting) == Waiting;
 
-    /// <summary>Cancels the append unless the appender has already claimed it.</summary>
+    /// <summary>Cancels the append. Has no effect after <see cref="TryTake"/> has succeeded.</summary>
     public void Cancel(CancellationToken cancellationToken)
     {
         if (Interlocked.CompareExchange(ref _state, Cancelled, Waiting) == Waiting)

@@ -107,7 +107,7 @@ internal sealed class PackCompactor : IAsyncDisposable
         }
     }
 
-    // Every file call runs on a sync thread, so that a hung disk blocks no thread-pool thread.
+    // Every file system call runs on a dedicated thread (SyncThreads), so that a hung disk does not block a thread-pool thread.
     private async Task CompactAsync(Pack pack, CancellationToken cancellationToken)
     {
         PackFile? source = null;

@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Deletes a batch of blobs from one pack (a file that holds many small blobs). Marks each entry as deleted, punches holes for its pages,
-/// and syncs once. Works on a full disk because it only overwrites existing data.
+/// Deletes a batch of blobs from one pack (a file that holds many small blobs). It marks each entry as deleted, frees the entry's disk
+/// pages by punching a hole in the file, and syncs once. This works on a full disk because it only overwrites existing data.
 /// </summary>
 internal sealed class PackDeleter(Pack pack, PackDirectory directory)
 {

@@ -11,7 +11,7 @@ namespace BleepStore.Storage.Local.Packs;
 /// <param name="table">The index of the pack's entries, if already loaded.</param>
 internal sealed class PackFile(IStorageFile file, PackHeader? header, PackTable? table = null) : IDisposable
 {
-    // The initial lease belongs to the Pack that opened the file.
+    // A lease is one counted reference. The first lease belongs to the Pack that opened the file.
     private int _leases = 1;
     private PackTable? _table = table;
 

@@ -66,7 +66,7 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
                     return _entries[^1].End;
                 }
 
-                // All-zero sectors are unsynced writes lost in a power failure, not corruption.
+                // A sector that contains only zeros is not corruption. It is an unsynced write that was lost in a power failure.
                 _isCorrupt |= sector.ContainsAnyExcept((byte)0);
             }
         }

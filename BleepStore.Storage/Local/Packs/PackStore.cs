@@ -72,7 +72,10 @@ internal sealed class PackStore : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns a blob's pack if another program has deleted its file. An open pack stays readable, which would hide the loss until a restart.</summary>
+    /// <summary>
+    /// Returns the pack that holds a blob if another program has deleted the pack's file, and null otherwise. A deleted file stays
+    /// readable while it is open, so without this check the loss would go unnoticed until a restart.
+    /// </summary>
     public Pack? FindUnlinked(StoredBlob blob)
     {
         if (Directory.Find(LocatorOf(blob).Pack) is not { } pack)

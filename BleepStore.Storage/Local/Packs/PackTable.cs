@@ -98,7 +98,8 @@ internal sealed class PackTable(bool isCorrupt = false)
     }
 
     /// <summary>Computes the pack's space usage.</summary>
-    /// <param name="canPunch">False to count deleted entries as entirely wasted.</param>
+    /// <param name="canPunch">Whether the file system supports hole punching. If it does not, the full size of each deleted entry
+    /// counts as wasted space.</param>
     public PackUsage Measure(bool canPunch)
     {
         lock (_lock)

@@ -23,8 +23,8 @@ namespace BleepStore.Storage.Local.Packs;
 /// entries   32 bytes each: blob id (16), original and current offset (u32 each, in sectors), length (u32), zero (u32)
 /// states    1 byte each, not in the checksum: 0 for a live blob, 1 for a dead one
 /// </code>
-/// A deletion is synced first to the pack and then to this file, and is acknowledged only after both. A power loss between the two syncs leaves the
-/// blob listed as live in this file. The unacknowledged deletion is later retried, and the retry corrects this file.
+/// A deletion is synced first to the pack and then to this file. It is acknowledged only after both syncs. A power loss between the two
+/// syncs leaves the blob listed as live in this file. The unacknowledged deletion is later retried, and the retry corrects this file.
 /// </remarks>
 internal static class PackTableFile
 {
