@@ -37,7 +37,10 @@ public sealed record SinkKind(string Name, ImmutableArray<SinkSetting> Settings,
     /// <summary>The reason this kind is unavailable in the current build, or null if it is available.</summary>
     public string? Missing { get; init; }
 
-    /// <summary>Checks individually valid settings together, without connecting. Returns null if they are usable.</summary>
+    /// <summary>
+    /// Validates the combination of settings, after each setting has been validated on its own. It does not connect. Returns null if
+    /// the settings are usable.
+    /// </summary>
     internal Func<SinkSettings, SinkSettingError?>? Validate { get; init; }
 }
 

@@ -49,7 +49,7 @@ internal static class EventTracing
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // Record the exception message only for the sinks' own exception types, because the messages of other exceptions may contain secrets.
+            // Record the message only for the sinks' own exception types. The messages of other exceptions may contain secrets.
             span?.SetTag("error.type", e.GetType().Name).SetStatus(ActivityStatusCode.Error, e is EventSinkUnavailableException or EventRefusedException ? e.Message : null);
             throw;
         }

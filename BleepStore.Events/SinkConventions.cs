@@ -7,8 +7,8 @@ internal static class SinkConventions
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long to wait for a broker to acknowledge an event. It is longer than <see cref="RequestTimeout"/>, because a timeout causes the
-    /// event to be resent. That creates a duplicate if the broker was merely slow.
+    /// How long to wait for a broker to acknowledge an event. It is longer than <see cref="RequestTimeout"/> to avoid duplicates. After
+    /// a timeout the event is sent again, so a broker that was merely slow receives it twice.
     /// </summary>
     public static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
 

@@ -1,6 +1,8 @@
 namespace BleepStore.Events.Dispatch;
 
-/// <summary>Delays all deliveries to a target for as long as the target asked, such as with <c>Retry-After</c>. Thread-safe.</summary>
+/// <summary>
+/// Delays all deliveries to a target for as long as the target requested, for example in a <c>Retry-After</c> header. Thread-safe.
+/// </summary>
 internal sealed class RequestedPause(TimeProvider time)
 {
     // Caps the pause, so that one mistaken response cannot stop delivery for days.

@@ -6,9 +6,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Events.Dispatch;
 
 /// <summary>
-/// Finds the targets whose backlog has reached <see cref="DispatchSettings.MaxPending"/>. The store counts only the outbox as a whole, so this class
-/// reads the outbox in pages and counts each target's events in each page. It reads nothing while the outbox is less than half full or there is only
-/// one target. Only <see cref="FullTargets"/> is thread-safe.
+/// Finds the targets whose backlog has reached <see cref="DispatchSettings.MaxPending"/>. The store keeps only one count for the whole
+/// outbox (the queue of undelivered events). To get a count per target, this class reads the outbox in pages. It reads nothing if there
+/// is only one target, or while the total is at most half of the limit. Only <see cref="FullTargets"/> is thread-safe.
 /// </summary>
 /// <param name="targets">The names of the configured targets.</param>
 /// <param name="pageSize">The number of events per page.</param>
@@ -23,7 +23,7 @@ internal sealed class TargetBacklogs(IMetadataStore metadata, ImmutableArray<str
     private long _total;
     private int _sweepPosition;
 
-    /// <summary>The targets for which writes must be rejected.</summary>
+    /// <summary>The targets whose backlog is full. Writes that generate events for them must be rejected.</summary>
     public ImmutableArray<string> FullTargets { get; private set; } = [];
 
     /// <summary>Brings the counts up to date.</summary>

@@ -122,7 +122,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
             Start(delivery, cancellationToken);
         }
 
-        // Do not overwrite a concurrent rewind.
+        // Advance the position only if Rewind has not reset it in the meantime.
         Interlocked.CompareExchange(ref _position, page.IsEmpty ? position : page[^1].Sequence, position);
         return page.Length >= PageSize || Volatile.Read(ref _position) < 0;
     }
@@ -222,8 +222,8 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Publishes a message, or returns false if the target is unavailable. During an outage, one event at a time probes the target with exponential
-    /// backoff while the rest wait.
+    /// Publishes a message, or returns false if the target is unavailable. During an outage, only one event at a time is sent to test
+    /// the target, with exponential backoff. The other events wait.
     /// </summary>
     private async Task<bool> TryPublishAsync(EventMessage message, CancellationToken cancellationToken)
     {

@@ -18,12 +18,12 @@ public sealed class EventFormatter(S3EventRecord records)
     public bool UsesCloudEvents { get; init; }
 
     /// <summary>
-    /// Writes S3 notifications in an alternate format, such as MinIO's. It is used for routes with an empty configuration id. If this
-    /// callback is null, those notifications use the AWS format.
+    /// Writes S3 notifications in an alternate format, such as MinIO's. It is used when the event's
+    /// <see cref="EventRoute.ConfigurationId"/> is an empty string. If this callback is null, those notifications use the AWS format.
     /// </summary>
     public Action<Utf8JsonWriter, OutboxEvent>? WriteAlternate { get; init; }
 
-    /// <summary>Formats one row, or all rows of a native batch delete event, as a message.</summary>
+    /// <summary>Formats one row as a message. For a batch delete in BleepStore's own event format, pass all of the event's rows.</summary>
     public EventMessage Format(ImmutableArray<OutboxEvent> rows)
     {
         var row = rows[0];

@@ -19,7 +19,8 @@ internal static class RabbitMqKind
         Validate = settings => new SinkTls(settings).Validate(new Uri(RabbitMqHosts.Split(settings.Get("url"))[0]).Scheme == "amqps", "an amqps:// URL"),
     };
 
-    // With mixed schemes, a failover would silently turn off encryption.
+    // Require the same scheme in all URLs. Otherwise, a failover from an amqps:// host to an amqp:// host would silently turn off
+    // encryption.
     private static bool IsUrlList(string text)
         => RabbitMqHosts.Split(text) is var urls && urls.All(IsUrl) && urls.All(url => new Uri(url).Scheme == new Uri(urls[0]).Scheme);
 

@@ -110,9 +110,9 @@ internal sealed class RedisSink : IEventSink
         .. message.TraceHeaders.SelectMany(header => new[] { header.Name, header.Value }),
     ];
 
-    // WAIT covers only the writes made on its own connection. It also has no key, so the client cannot route it to the stream's shard. Send
-    // XADD and WAIT to the same server, without redirection. Trust the result only if the connection was not replaced between the two
-    // commands.
+    // The WAIT command covers only the writes made on its own connection. It also has no key, so the client cannot route it to the
+    // stream's shard. Send XADD and WAIT to the same server, without redirection. Trust the result only if the connection was not
+    // replaced between the two commands.
     private async Task AddAndReplicateAsync(IConnectionMultiplexer redis, EventMessage message)
     {
         var server = redis.GetServer((RedisKey)_stream, flags: CommandFlags.DemandMaster);

@@ -4,7 +4,10 @@ using System.Text;
 
 namespace BleepStore.Events.Webhook;
 
-/// <summary>Posts events to a URL. Private addresses require an opt-in, because the URL may come from someone other than the server's operator.</summary>
+/// <summary>
+/// Posts events to a URL. Private addresses are rejected unless <c>allow_private</c> is set, because the URL may come from someone
+/// other than the server's operator.
+/// </summary>
 internal sealed class WebhookSink : IEventSink
 {
     public const int MaxConcurrentRequests = 64;
