@@ -5,9 +5,9 @@ using NpgsqlTypes;
 namespace BleepStore.Benchmarks.Baselines;
 
 /// <summary>
-/// A minimal PostgreSQL group commit baseline for 1 KiB PUTs. Each transaction locks one row, as a BleepStore server locks the row that
-/// records its commits, and reads the rows to be replaced. It then writes the object rows, bodies, counters and the locked row for all
-/// pending requests.
+/// A minimal PostgreSQL group commit baseline for 1 KiB PUTs. Each transaction first locks one row, as a BleepStore server does with
+/// the row that records its commits. It then reads the rows that will be replaced. Finally, it writes the object rows and bodies of all
+/// pending requests, and updates the counters and the locked row.
 /// </summary>
 internal sealed class PostgresGroupCommitter : IAsyncDisposable
 {

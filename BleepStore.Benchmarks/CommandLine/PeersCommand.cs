@@ -21,8 +21,8 @@ internal sealed class PeersCommand : Command
         CustomParser = result => result.Tokens.SelectMany(token => token.Value.Split(',')).ToArray(),
     };
 
-    private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round. Rounds of 16 MiB and 64 MiB uploads take three times and twice as long", 3);
-    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Most seconds of load to send before a comparison while JIT compilation is still running", 120);
+    private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round (tripled for 16 MiB uploads, doubled for 64 MiB uploads)", 3);
+    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
     private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
 
     public PeersCommand()

@@ -32,9 +32,9 @@ internal sealed class ScaleCommand : Command
 
     private readonly ByteSizeOption _size = new("--size", "0") { Description = "Object size, or 0 for both 1KiB and 64KiB" };
     private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round", 4.0);
-    private readonly PositiveOption<double> _longSeconds = new("--long-seconds", "Seconds of each pause and of the sustained overwrites", 45.0);
+    private readonly PositiveOption<double> _longSeconds = new("--long-seconds", "Seconds that a server is paused, and that the backlog scenario runs", 45.0);
     private readonly PositiveOption<double> _warmup = new("--warmup", "Seconds of warmup before the first round", 5.0);
-    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Most seconds of load to send before a comparison while JIT compilation is still running", 120);
+    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
     private readonly PositiveOption<double> _delay = new("--delay", "Milliseconds added to each round trip to PostgreSQL", 10.0);
     private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
 

@@ -13,7 +13,10 @@ internal static class JitWarmup
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan QuietCpu = Step / 20;
 
-    /// <summary>Repeats a load until the compiler threads of this process and its children are nearly idle. Returns false if the limit passed first.</summary>
+    /// <summary>
+    /// Repeats a load until the JIT compiler threads of this process and its children are nearly idle. Returns false if the time limit
+    /// is reached first.
+    /// </summary>
     /// <param name="sendLoad">Sends the load for the given time.</param>
     public static async Task<bool> RunAsync(Func<TimeSpan, Task> sendLoad, TimeSpan limit)
     {

@@ -5,8 +5,8 @@ namespace BleepStore.Benchmarks.Peers;
 
 /// <summary>Sends the same loads to several stores in interleaved rounds, and prints the medians as a Markdown table.</summary>
 /// <param name="stores">BleepStore, followed by its peers.</param>
-/// <param name="duration">The length of a round, after a warmup of a third of that time.</param>
-/// <param name="jitLimit">The longest <see cref="JitWarmup"/> for each row.</param>
+/// <param name="duration">The duration of a round. Each round is preceded by a warmup that lasts a third as long.</param>
+/// <param name="jitLimit">The maximum duration of the <see cref="JitWarmup"/> for each row of the table.</param>
 internal sealed class PeerComparison(IReadOnlyList<ComparedStore> stores, TimeSpan duration, TimeSpan jitLimit, int rounds, TextWriter output)
 {
     private readonly ProgressLine _progress = new(output);

@@ -11,7 +11,10 @@ namespace BleepStore.Benchmarks.Peers;
 /// <summary>A running object store in the comparison.</summary>
 internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<ScaleServer> Nodes);
 
-/// <summary>Starts MinIO and Garage so that both sync every write before they acknowledge it. Disposal ends them and deletes their data.</summary>
+/// <summary>
+/// Starts MinIO and Garage, both configured to sync every write before they acknowledge it. Disposing this object stops them and
+/// deletes their data.
+/// </summary>
 /// <param name="nodes">The number of nodes per store.</param>
 internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
 {

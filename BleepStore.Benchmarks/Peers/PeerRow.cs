@@ -3,7 +3,10 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Peers;
 
-/// <summary>One load of the comparison. Its targets are ratios of BleepStore's throughput to that of the faster peer.</summary>
+/// <summary>
+/// One workload, and one table row, in the comparison with other object stores (peers). Each performance target is a ratio of
+/// BleepStore's throughput to that of the faster peer.
+/// </summary>
 /// <param name="Name">The name for <c>--only</c>.</param>
 /// <param name="CreateWorkload">Creates the workload for one node.</param>
 internal sealed record PeerRow(string Name, string Title, double? SingleTarget, double? ClusterTarget, Func<RequestFactory, Workload> CreateWorkload)
@@ -24,14 +27,19 @@ internal sealed record PeerRow(string Name, string Title, double? SingleTarget, 
         new("list", "LIST 1,000 keys", 2, 1.5, static requests => new ListWorkload(requests, keys: 2000, ListPosition.Start, hasDelimiter: false, isFilled: false)),
     ];
 
-    /// <summary>Lengthens the rounds of slow requests, because only completed requests count.</summary>
+    /// <summary>
+    /// Multiplies the duration of a round. Slow requests need longer rounds, because only completed requests are counted.
+    /// </summary>
     public int DurationFactor { get; private init; } = 1;
 
     private bool IsWrite { get; init; }
 
     private bool HasOneConnection { get; init; }
 
-    /// <summary>Returns the number of nodes that receive requests, and the connections to each. Only concurrent writes use every node.</summary>
+    /// <summary>
+    /// Returns the number of nodes that receive requests, and the number of connections to each of them. Only workloads with concurrent
+    /// writes use every node.
+    /// </summary>
     public (int Nodes, int Connections) Spread(int nodes) => HasOneConnection ? (1, 1) : IsWrite && nodes > 1 ? (nodes, 6) : (1, 16);
 
     private static PeerRow Put(string name, string title, double? singleTarget, double? clusterTarget, int sizeBytes, int keys)

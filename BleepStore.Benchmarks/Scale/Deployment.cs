@@ -17,7 +17,7 @@ internal sealed record ScaleServer(ChildServer Process, S3Endpoint Endpoint)
     public void CreateBucket() => new Preparation(Endpoint, connections: 1).EnsureBucket(Requests);
 }
 
-/// <summary>Starts the processes of one scenario. Disposal ends them and deletes their data.</summary>
+/// <summary>Starts the processes of one scenario. Disposing this object stops them and deletes their data.</summary>
 /// <param name="tested">The server executable.</param>
 /// <param name="delay">The time added to each round trip to PostgreSQL.</param>
 internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsyncDisposable
@@ -39,12 +39,16 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     /// <summary>A connection string that bypasses the delay proxy.</summary>
     public string Database => TemporaryPostgres.ConnectionString(_postgres!.Port);
 
-    /// <summary>Starts servers, one after another, that share a new store in PostgreSQL. An in-memory BleepStore is their storage provider.</summary>
+    /// <summary>
+    /// Starts servers, one after another, that share a new store in PostgreSQL. They keep their object data in an additional, in-memory
+    /// BleepStore server.
+    /// </summary>
     /// <param name="schema">The name of the store.</param>
     /// <param name="count">The number of servers.</param>
     /// <param name="isDelayed">Whether the servers reach PostgreSQL through the delay proxy.</param>
     /// <param name="program">The executable, or null for the one under test.</param>
-    /// <param name="webhook">A receiver for all events. If set, overwritten data is also collected without a grace period.</param>
+    /// <param name="webhook">The URL that receives all events. If it is set, overwritten data is also garbage collected without a grace
+    /// period.</param>
     public async Task<ScaleServer[]> StartSharedAsync(string schema, int count, CancellationToken cancellationToken, bool isDelayed = true, string? program = null, Uri? webhook = null)
     {
         _postgres ??= await TemporaryPostgres.StartAsync(cancellationToken);

@@ -8,7 +8,10 @@ using BleepStore.Benchmarks.Workloads;
 
 namespace BleepStore.Benchmarks.Scale;
 
-/// <summary>Makes all clients of three servers write one key: first unconditionally, and then as a counter that they increment with If-Match.</summary>
+/// <summary>
+/// Makes all clients of three servers write the same key. They first overwrite it unconditionally, and then use it as a counter that
+/// they increment with If-Match.
+/// </summary>
 internal static class HotKeyScenario
 {
     private const string Key = "counter";

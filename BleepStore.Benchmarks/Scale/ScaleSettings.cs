@@ -9,5 +9,5 @@ namespace BleepStore.Benchmarks.Scale;
 /// <param name="Load">The number of connections per server, the warmup time and the duration of a round.</param>
 /// <param name="Rounds">The number of interleaved rounds.</param>
 /// <param name="LongDuration">How long a server is paused, and how long the backlog scenario overwrites objects.</param>
-/// <param name="JitLimit">The longest <see cref="JitWarmup"/>.</param>
+/// <param name="JitLimit">The maximum duration of the <see cref="JitWarmup"/>.</param>
 internal sealed record ScaleSettings(string Program, string? Baseline, TimeSpan Delay, LoadSettings Load, int Rounds, TimeSpan LongDuration, TimeSpan JitLimit);

@@ -40,8 +40,8 @@ internal static class ThroughputScenarios
     }
 
     /// <summary>
-    /// Pauses each server in turn, because they differ: only the first server to start runs the background work. The other servers evict a
-    /// server that is paused for long, so each turn uses a new store.
+    /// Pauses each of the three servers in turn. The results can differ, because only the server that started first runs the background
+    /// work. Each turn uses a new store, because a long pause causes the other servers to evict the paused server.
     /// </summary>
     public static async Task PauseAsync(ScaleRun run)
     {
@@ -66,7 +66,7 @@ internal static class ThroughputScenarios
 
     private static async Task<(LoadResult Before, LoadResult During)> MeasurePauseAsync(ScaleRun run, ScaleServer paused, ScaleServer[] others)
     {
-        // Keep writing to the server so that it is paused in the middle of its writes. These requests are expected to fail.
+        // Keep writing to the server that will be paused, so that the pause interrupts its writes. These requests are expected to fail.
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
         Task background = run.PutAsync([paused], run.Settings.Load with { Duration = TimeSpan.FromDays(1) }, stop: stop.Token);
         try

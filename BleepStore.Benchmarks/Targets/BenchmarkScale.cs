@@ -16,8 +16,8 @@ internal sealed record BenchmarkScale
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The time allowed to reach a steady state. Tiered JIT compilation uses a fifth of the CPU during the first seconds of a new workload. With slow
-    /// requests, that compilation starts later.
+    /// The time allowed to reach a steady state. Tiered JIT compilation uses a fifth of the CPU during the first seconds of a new
+    /// workload. If the workload's requests are slow, that compilation starts later.
     /// </summary>
     public TimeSpan Warmup { get; init; } = TimeSpan.FromSeconds(10);
 

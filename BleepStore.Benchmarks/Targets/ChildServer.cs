@@ -54,7 +54,7 @@ internal sealed partial class ChildServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a program without waiting for it. <see cref="Url"/> stays unknown.</summary>
+    /// <summary>Starts a program without waiting for it to become ready. <see cref="Url"/> is not set.</summary>
     public static ChildServer Launch(string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string> environment)
     {
         var start = new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true };

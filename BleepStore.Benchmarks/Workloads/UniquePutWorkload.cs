@@ -6,8 +6,8 @@ using BleepStore.Benchmarks.Wire;
 namespace BleepStore.Benchmarks.Workloads;
 
 /// <summary>
-/// Overwrites a set of keys with bodies in which every MiB is unique, so that a server cannot deduplicate them. Bodies that
-/// <see cref="PreparedRequest"/> copies into its header buffer (up to 16 KiB) are not unique.
+/// Overwrites a set of keys with bodies in which every MiB is unique, so that a server cannot deduplicate them. Bodies of up to 16 KiB
+/// are not unique, because <see cref="PreparedRequest"/> copies them into its header buffer only once.
 /// </summary>
 internal sealed class UniquePutWorkload(RequestFactory requests, long sizeBytes, int keys) : Workload
 {
