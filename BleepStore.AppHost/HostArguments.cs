@@ -3,8 +3,8 @@ using BleepStore.Api.Server.Configuration;
 namespace BleepStore.AppHost;
 
 /// <summary>
-/// Finds command line mistakes that .NET configuration would silently ignore. Aspire and the .NET host accept any configuration key as an
-/// argument, so an unknown name is an error only if it resembles an AppHost setting.
+/// Finds command-line mistakes that .NET configuration would silently ignore. Aspire and the .NET host accept any configuration key as
+/// an argument, so an unknown name is an error only if it resembles an AppHost setting.
 /// </summary>
 internal static class HostArguments
 {

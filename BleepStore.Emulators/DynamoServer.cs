@@ -51,8 +51,8 @@ internal sealed class DynamoServer : IAsyncDisposable
     public Func<string, Task>? BeforeResponse { get; set; }
 
     /// <summary>
-    /// Pauses a transaction partway: items whose partition key matches are not applied until <see cref="ResumeTransaction"/> is called.
-    /// Real DynamoDB exposes such partial states to nontransactional reads.
+    /// Pauses a transaction partway. Items whose partition key matches this predicate are not applied until
+    /// <see cref="ResumeTransaction"/> is called. Real DynamoDB exposes such partial states to nontransactional reads.
     /// </summary>
     public Predicate<byte[]>? PausedPartitions { get; set; }
 

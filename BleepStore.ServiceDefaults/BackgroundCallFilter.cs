@@ -4,8 +4,8 @@ using OpenTelemetry;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>
-/// Drops the spans of outgoing calls that belong to no request. Otherwise, every heartbeat and poll would become a trace, here and on the
-/// called node.
+/// Drops the spans of outgoing calls that are not part of a request. Otherwise, every heartbeat and poll would create a trace, both on
+/// this node and on the node that it calls.
 /// </summary>
 internal sealed class BackgroundCallFilter : BaseProcessor<Activity>
 {

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>
-/// Serves <c>/health</c>, <c>/healthz</c> and <c>/readyz</c>. These endpoints are unauthenticated, so they show a check's name and description
-/// but leave its exception to the log.
+/// Serves <c>/health</c>, <c>/healthz</c> and <c>/readyz</c>. These endpoints are unauthenticated, so they show a check's name,
+/// status and description. Exceptions appear only in the log.
 /// </summary>
 /// <param name="checks">Runs the registered checks.</param>
 /// <param name="isReady">Returns true between the end of startup and the beginning of shutdown.</param>

@@ -6,8 +6,9 @@ using Microsoft.Extensions.Options;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>
-/// Runs every registered <see cref="IHealthCheck"/> on behalf of unauthenticated probes. Unlike <see cref="HealthCheckService"/>, it shares one run
-/// among concurrent callers, caches the report for one second, times out checks that ignore cancellation, and logs only changes.
+/// Runs every registered <see cref="IHealthCheck"/> on behalf of unauthenticated probes. It differs from
+/// <see cref="HealthCheckService"/> in four ways. Concurrent callers share one run, and the report is cached for one second. A check
+/// times out even if it ignores cancellation, and only changes are logged.
 /// </summary>
 public sealed class HealthMonitor(IOptions<HealthCheckServiceOptions> options, IServiceScopeFactory scopes, TimeProvider time, ILogger<HealthMonitor> logger)
 {

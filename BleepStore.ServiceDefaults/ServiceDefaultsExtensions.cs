@@ -8,17 +8,18 @@ namespace BleepStore.ServiceDefaults;
 public static class ServiceDefaultsExtensions
 {
     /// <summary>
-    /// Adds health checks, and exports traces, metrics and logs over OTLP.
-    /// A signal is enabled only if <c>OTEL_EXPORTER_OTLP_ENDPOINT</c> (set by Aspire) or its own
-    /// variable, such as <c>OTEL_EXPORTER_OTLP_TRACES_ENDPOINT</c>, is set. The standard environment variables control the protocol, headers, service
-    /// name, resource attributes and sampler. Export runs in the background and does not delay startup or requests.
+    /// Adds health checks, and exports traces, metrics and logs over OTLP. Each of these three signals is exported only if it has an
+    /// endpoint. The endpoint comes from <c>OTEL_EXPORTER_OTLP_ENDPOINT</c>, which Aspire sets, or from the signal's own variable, such
+    /// as <c>OTEL_EXPORTER_OTLP_TRACES_ENDPOINT</c>. The standard environment variables control the protocol, headers, service name,
+    /// resource attributes and sampler. Export runs in the background and does not delay startup or requests.
     /// </summary>
     public static TBuilder AddServiceDefaults<TBuilder>(this TBuilder builder)
         where TBuilder : IHostApplicationBuilder
     {
         builder.Services.AddDefaultHealthChecks();
 
-        // Aspire's template always registers OpenTelemetry, which costs startup time and memory even without a collector.
+        // Unlike Aspire's template, register OpenTelemetry only if a signal is enabled. It costs startup time and memory even without a
+        // collector.
         OtlpSignal[] signals = [OtlpSignal.Traces, OtlpSignal.Metrics, OtlpSignal.Logs];
         if (Array.Exists(signals, signal => signal.IsEnabled(builder.Configuration)))
             Telemetry.Add(builder);

@@ -4,7 +4,10 @@ using static BleepStore.AppHost.Services.EmulatorAccounts;
 
 namespace BleepStore.AppHost.Services;
 
-/// <summary>Adds the containers that have no Aspire integration. Several advertise their address to clients, so host ports are chosen in advance.</summary>
+/// <summary>
+/// Adds the containers that have no Aspire integration. Several of them advertise their own address to clients, so their host ports are
+/// chosen in advance.
+/// </summary>
 internal static class Containers
 {
     private const string AzuriteImage = "mcr.microsoft.com/azure-storage/azurite:3.37.0";

@@ -1,6 +1,6 @@
 namespace BleepStore.AppHost.Services;
 
-/// <summary>Locates the programs that replace containers.</summary>
+/// <summary>Locates the installed programs that run in place of containers when no container runtime is available.</summary>
 internal static class InstalledPrograms
 {
     /// <summary>Searches the given directories and then PATH.</summary>

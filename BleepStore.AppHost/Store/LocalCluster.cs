@@ -17,8 +17,8 @@ internal sealed record LocalCluster(string Root, int FirstPort, string Secret, s
     public static IReadOnlyList<string> Servers { get; } = ["bleepstore", "bleepstore-2", "bleepstore-3"];
 
     /// <summary>
-    /// Opens or creates the cluster. An existing cluster keeps using its original etcd (containers or local processes), which holds the
-    /// cluster's commit log.
+    /// Opens or creates the cluster. An existing cluster keeps running etcd the way it did originally, in containers or as local
+    /// processes, because etcd holds the cluster's commit log.
     /// </summary>
     /// <exception cref="SettingException">A port or the cluster's etcd is unavailable.</exception>
     public static LocalCluster Open(HostSettings settings, string appHostDirectory)

@@ -67,7 +67,10 @@ internal static class ServerDefaults
             : server;
     }
 
-    /// <summary>Sets the data directory from the argument or the environment. Without either, the server uses its <c>dotnet run</c> default.</summary>
+    /// <summary>
+    /// Sets the data directory from the argument or the environment. If neither specifies one, the server uses the same default
+    /// directory as under <c>dotnet run</c>.
+    /// </summary>
     private static Server WithData(this Server server, string? directory)
     {
         directory ??= FindPathInEnvironment("BLEEPSTORE__DATA");

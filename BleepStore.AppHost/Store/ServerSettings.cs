@@ -17,8 +17,8 @@ internal static class ServerSettings
     public static Server WithMetadataEngine(this Server server, string engine, IResourceBuilder<ParameterResource> rootKey)
         => server.WithSetting("metadata.engine", engine).WithEnvironment("BLEEPSTORE_ROOT_KEY", rootKey)
 
-            // Set the connection string explicitly. Otherwise, one inherited from the user's environment would override the Aspire
-            // reference, and the server would open the user's own database.
+            // Set the connection string explicitly. Otherwise, a connection string inherited from the user's environment would override
+            // the Aspire reference, and the server would open the user's own database.
             .WithEnvironment(context =>
             {
                 if (context.EnvironmentVariables.TryGetValue($"ConnectionStrings__{engine}", out var connectionString))

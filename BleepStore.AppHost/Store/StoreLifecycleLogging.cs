@@ -5,7 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.AppHost.Store;
 
 /// <summary>
-/// Logs a server's endpoint and exit code. Without a dashboard, the AppHost stops when a server exits during startup or the last server exits.
+/// Logs a server's endpoint and exit code. If there is no dashboard, it also stops the AppHost in two cases: a server exits during
+/// startup, or the last server exits.
 /// </summary>
 internal static partial class StoreLifecycleLogging
 {
