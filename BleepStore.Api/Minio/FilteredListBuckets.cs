@@ -11,7 +11,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>MinIO's ListBuckets. A caller without <c>s3:ListAllMyBuckets</c> gets the buckets in its account that it can list or locate.</summary>
+/// <summary>
+/// MinIO's ListBuckets. If the caller lacks <c>s3:ListAllMyBuckets</c>, the response lists only those buckets in the caller's account for
+/// which the caller has <c>s3:ListBucket</c> or <c>s3:GetBucketLocation</c>.
+/// </summary>
 internal sealed class FilteredListBuckets(IMetadataStore metadata, Authorizer authorizer, StoreRegion region, ListingLimiter limiter) : IS3Operation
 {
     private const int PageSize = 1000;

@@ -27,7 +27,7 @@ internal sealed class ListenNotification(
     private const string AllBucketsAction = "s3:ListenNotification";
     private const int DefaultKeepAliveSeconds = 5;
 
-    // The longest time for which an idle stream delays a shutdown.
+    // How often an idle stream checks whether the server is shutting down. An idle stream delays a shutdown by at most this time.
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     public static IEnumerable<S3Route> Routes =>
@@ -62,7 +62,8 @@ internal sealed class ListenNotification(
 
     private async Task StreamAsync(S3Request request, EventRule filter, int? ping, PipeWriter output, CancellationToken cancellationToken)
     {
-        // Subscribe before the headers are sent, so that a client that has seen them misses no event from this server.
+        // Subscribe before sending the response headers. Once the client has the headers, it then receives every later event from this
+        // server.
         var events = live.Subscribe();
         try
         {

@@ -24,8 +24,8 @@ internal sealed class MinioAssumeRole(
             : await CreateSessionAsync(request, cancellationToken),
     });
 
-    // AWS SDKs require a role ARN, so MinIO's users pass a placeholder and get a session with their own permissions. An ARN in one of this
-    // server's accounts never counts as a placeholder. Otherwise, a mistyped or deleted role would give the session the caller's
+    // AWS SDKs require a role ARN, so MinIO's users pass a placeholder and get a session with their own permissions. An ARN that names an
+    // account on this server never counts as a placeholder. Otherwise, a mistyped or deleted role would give the session the caller's
     // permissions, which may be broader than the role's.
     private async ValueTask<bool> NamesLocalRoleAsync(QueryRequest request, CancellationToken cancellationToken)
         => request.Find("RoleArn") is { } arn && IdentityArn.TryParse(arn) is { } parsed && await accounts.FindIdAsync(parsed.Account, cancellationToken) is not null;
@@ -35,7 +35,7 @@ internal sealed class MinioAssumeRole(
         var caller = request.Caller;
         if (caller.Session is not null)
         {
-            // A new session would not inherit the current session's policy or expiration time.
+            // Reject temporary credentials, because a new session would escape the current session's policy and expiration time.
             return QueryErrors.AccessDenied.WithMessage(
                 "Temporary credentials can call AssumeRole only with the ARN of an existing role. Set RoleArn, or use a long-term access key.");
         }
@@ -66,7 +66,7 @@ internal sealed class MinioAssumeRole(
         });
     }
 
-    // An inline policy is written for MinIO, so it is translated like a policy from "mc admin policy create".
+    // Clients write an inline session policy in MinIO's syntax, so translate it like a policy from "mc admin policy create".
     private async ValueTask<ImmutableArray<string>?> FindPoliciesAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         if (request.Find("Policy") is not { Length: <= StsLimits.MaxPolicyCharacters } document || request.Members("PolicyArns").Any())

@@ -7,7 +7,10 @@ namespace BleepStore.Api.Minio;
 /// <summary>MinIO's CORS behavior: every origin is allowed unless a list is configured. A bucket's own CORS configuration still takes precedence.</summary>
 internal static class MinioCors
 {
-    /// <summary>Returns true if a configured secret is a well-known default. With open CORS, any web page could use that secret from a visitor's browser.</summary>
+    /// <summary>
+    /// Returns true if a configured secret is a well-known default. If all origins were allowed, any web page could use that secret to send
+    /// requests from a visitor's browser.
+    /// </summary>
     public static bool HasWellKnownSecret(CredentialOptions auth)
         => auth.Users.Select(user => user.SecretKey).Append(auth.SecretKey).Any(secret => secret is CredentialOptions.DefaultSecretKey or MinioSettings.DefaultKey);
 

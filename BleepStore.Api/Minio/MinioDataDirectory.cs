@@ -5,7 +5,10 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>Detects a directory that holds MinIO's data, whether or not the compatibility mode is on. A store created there would look as if all objects had been lost.</summary>
+/// <summary>
+/// Detects a directory that holds MinIO's data, whether or not the compatibility mode is on. BleepStore cannot read that data, so a new
+/// store in that directory would be empty and all objects would appear to be lost.
+/// </summary>
 internal static class MinioDataDirectory
 {
     private const string Advice = "Keep MinIO running on that directory, start BleepStore on an empty one, and copy the data with bleepstore import. "

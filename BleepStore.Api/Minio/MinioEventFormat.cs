@@ -39,7 +39,7 @@ internal sealed class MinioEventFormat(BleepStoreOptions options, IMetadataStore
         json.WriteEndObject();
     }
 
-    /// <summary>Writes one line of a listener's stream. The key is not encoded.</summary>
+    /// <summary>Writes one line of a <see cref="ListenNotification"/> stream. The object key is not URL-encoded.</summary>
     public void WriteLine(Utf8JsonWriter json, OutboxEvent row)
     {
         json.WriteStartObject();

@@ -9,7 +9,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Minio;
 
 /// <summary>
-/// Stores MinIO's credentials as access keys. A user's password is the secret of the key that has the user's name. Every other key is a service account.
+/// Stores MinIO's credentials as access keys. Each user has an access key whose ID is the user's name, and the secret of that key is the
+/// user's password. Every other key is a service account.
 /// </summary>
 internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimeProvider time)
 {
@@ -48,7 +49,10 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
 
     public string GetSecret(CredentialRecord key) => Encoding.UTF8.GetString(rootKey.Unwrap(key.WrappedSecret.Span, StoreCredentialLookup.ContextOf(key.AccessKey)));
 
-    /// <summary>Returns the key with another secret. The new creation time ends the sessions that the old secret started.</summary>
+    /// <summary>
+    /// Returns the key with the given secret. If the secret changes, the key also gets a new creation time, which revokes the sessions that
+    /// were created with the old secret.
+    /// </summary>
     public CredentialRecord WithSecret(CredentialRecord key, string secret)
         => GetSecret(key) == secret ? key : key with { WrappedSecret = Wrap(key.AccessKey, secret), CreatedAt = time.GetUtcNow() };
 
@@ -56,7 +60,8 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
 
     public async ValueTask<IdentityStatus> CreateAsync(CredentialRecord key, int limit, CancellationToken cancellationToken)
     {
-        // Give an account root's key the account's display name, because S3 responses show the key's display name as the owner's name.
+        // S3 responses show a key's display name as the owner's name. If the key belongs to an account root, use the account's display
+        // name.
         var account = key.IsAccountRoot ? await metadata.FindAccountAsync(key.AccountId, cancellationToken) : null;
         var named = key with { DisplayName = account?.DisplayName ?? key.DisplayName };
         return await metadata.ExecuteAsync(new CreateAccessKey { Time = time.GetUtcNow(), Credential = named, Limit = limit }, cancellationToken);

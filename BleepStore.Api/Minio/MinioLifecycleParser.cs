@@ -44,7 +44,7 @@ internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfi
         Children = [.. rule.Children.Select(action => action.Name == "NoncurrentVersionExpiration" ? TranslateNoncurrent(action) : action)],
     };
 
-    // MaxNoncurrentVersions is an older name. For MinIO, a count of zero means that no count is set.
+    // MaxNoncurrentVersions is an older name for NewerNoncurrentVersions. For MinIO, a count of zero means that no count is set.
     private static XmlNode TranslateNoncurrent(XmlNode action)
     {
         const string newer = "NewerNoncurrentVersions";

@@ -8,8 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Minio;
 
 /// <summary>
-/// Parses notification configurations that contain MinIO's ARNs (<c>arn:minio:sqs:REGION:ID:TYPE</c>). Such destinations use MinIO's event names
-/// and may overlap. Destinations with other ARNs keep the AWS rules and message format.
+/// Parses notification configurations that contain MinIO's ARNs (<c>arn:minio:sqs:REGION:ID:TYPE</c>). Such destinations use MinIO's event
+/// names, and their filters may overlap. Destinations with other ARNs keep the AWS rules and message format.
 /// </summary>
 internal sealed class MinioNotificationParser(DeliverySettings delivery) : IConfigurationParser<NotificationConfiguration>
 {

@@ -23,7 +23,9 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
     private readonly Dictionary<string, SourcedValue> _values = new(StringComparer.OrdinalIgnoreCase);
     private readonly List<string> _warnings = [];
 
-    /// <summary>One warning for each variable that has no effect. Complete after <see cref="Translate"/>.</summary>
+    /// <summary>
+    /// One warning for each variable that has no effect. The list is complete only after <see cref="Translate"/> has run.
+    /// </summary>
     public ImmutableArray<string> Warnings => [.. _warnings, .. _variables.Unread.Select(name => $"the variable {name} has no effect; {FindAdvice(name)}.")];
 
     /// <summary>Returns the settings by path.</summary>
@@ -41,14 +43,14 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         Add("console:url", _variables.Find("MINIO_BROWSER_REDIRECT_URL"));
         Add("console:s3_url", _variables.Find("MINIO_SERVER_URL"));
 
-        // By default, all origins are allowed, except that CORS is disabled on a server with well-known keys. Passing a wildcard on as an
-        // explicit setting would only remove that protection, so ignore the wildcard.
+        // Ignore a wildcard. All origins are already allowed by default, except on a server with well-known keys, where CORS is disabled
+        // for safety. The only effect of an explicit wildcard would be to remove that protection.
         if (_variables.Find("MINIO_API_CORS_ALLOW_ORIGIN") is { } origins && !origins.Value.Split(',', StringSplitOptions.TrimEntries).Contains("*", StringComparer.Ordinal))
         {
             Add("server:cors_default_origins", origins);
         }
 
-        // The server never checks for updates.
+        // The server never checks for updates. Read the variable only so that it does not cause a warning.
         _ = _variables.Find("MINIO_UPDATE");
         AddWebhooks();
         if (flags.GetValueOrDefault("server:compatibility").Origin == DefaultOrigin)

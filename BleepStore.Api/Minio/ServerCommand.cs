@@ -32,7 +32,7 @@ internal sealed class ServerCommand(CommandBuilder cli)
             RunAsync);
         command.Validators.Add(result =>
         {
-            // The parser would otherwise bind an unknown option to the argument.
+            // Without this check, the parser would treat an unknown option as a directory name.
             if (Array.Find(result.GetValue(_directories) ?? [], directory => directory.StartsWith('-')) is { } unknown)
             {
                 result.AddError($"Unrecognized command or argument '{unknown}'.");

@@ -34,11 +34,14 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
     }
 
     /// <summary>
-    /// Authorizes a call about one user's credentials. As on MinIO, users can manage their own credentials unless a policy denies it.
-    /// This self-service is not available to sessions or to keys with a policy or an expiration, because they could create a key without those limits.
+    /// Authorizes a call about one user's credentials. As on MinIO, users can manage their own credentials unless a policy denies it. This
+    /// rule does not apply to a session, or to a key that has a policy or an expiration. Such a caller could otherwise create a key without
+    /// those limits.
     /// </summary>
     /// <param name="user">The owner of the credentials, or null for the account root.</param>
-    /// <param name="iamAction">The equivalent IAM action. A policy that denies it also denies self-service.</param>
+    /// <param name="iamAction">
+    /// The equivalent IAM action. If a policy denies this action, users cannot manage their own credentials.
+    /// </param>
     /// <exception cref="MinioAdminException">The action is not allowed.</exception>
     public async Task RequireForOwnerAsync(AdminCall call, string? user, string action, string iamAction, CancellationToken cancellationToken)
     {
@@ -70,8 +73,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
             return PolicyDecision.Allow;
         }
 
-        // A policy written for AWS can match admin: actions by accident, through "*" or NotAction, even though it withholds IAM access.
-        // Such a policy must not grant admin access. Count an Allow statement only if it explicitly lists admin: actions.
+        // A policy that was written for AWS may be meant to withhold IAM access, yet match MinIO's "admin:" actions by accident through "*"
+        // or NotAction. Such a policy must not grant admin access. Count an Allow statement only if it explicitly lists "admin:" actions.
         var found = await policies.FindAsync(call.Caller, cancellationToken);
         var named = call.Caller is { User: null, Session: null } ? found
             : found with { Identity = [.. found.Identity.Select(policy => policy with { Statements = policy.Statements.RemoveAll(IsOtherAllow) })] };

@@ -32,7 +32,10 @@ internal sealed class PayloadCipher : IDisposable
 
     private delegate void Open(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> ciphertext, ReadOnlySpan<byte> tag, Span<byte> plaintext, ReadOnlySpan<byte> associatedData);
 
-    /// <summary>Derives the key for one response. Derivation can fail, so call this before making a change whose result the client must receive.</summary>
+    /// <summary>
+    /// Derives the key for one response. Call this before making a change. If derivation failed after the change, the client would never
+    /// receive the result.
+    /// </summary>
     /// <exception cref="MinioAdminException">Too many requests are waiting.</exception>
     public async Task<Func<byte[], byte[]>> CreateEncryptorAsync(string secret, CancellationToken cancellationToken)
     {

@@ -45,7 +45,9 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
         }
     }
 
-    /// <summary>Returns a policy as the client wrote it, unless it has since been edited through IAM.</summary>
+    /// <summary>
+    /// Returns the policy text that the client originally sent. If the policy has since been edited through IAM, returns the edited text.
+    /// </summary>
     public static JsonNode? Show(IdentityRecord policy)
     {
         var document = policy.Document ?? "{}";
@@ -59,7 +61,7 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
         }
     }
 
-    /// <summary>Returns a policy by name. The record of a policy that is not stored has an empty ID.</summary>
+    /// <summary>Returns a policy by name. If the policy is not stored in the account, the returned record has an empty ID.</summary>
     /// <exception cref="MinioAdminException">The policy does not exist.</exception>
     public async Task<IdentityRecord> GetAsync(AdminCall call, string name, CancellationToken cancellationToken)
     {
@@ -98,7 +100,7 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
 
     private static ManagedPolicy? FindAwsManaged(string name) => ManagedPolicy.AwsManaged.FirstOrDefault(policy => policy.Name == name);
 
-    // Returns the existing policy if there is one.
+    // Creates the policy, or returns the existing policy with that name.
     private async Task<IdentityRecord> CreateAsync(AdminCall call, string name, string source, CancellationToken cancellationToken)
     {
         var document = Translate(source);

@@ -24,7 +24,7 @@ internal sealed class QuotaOperations(BucketQuotas quotas, AdminAuthorizer autho
             throw AdminErrors.Invalid("Only a hard quota with a size of zero or more is supported.");
         }
 
-        // Clients send the limit in either field. Zero removes it.
+        // Clients send the limit in either Size or Quota. Zero removes the limit.
         var bytes = body.Size > 0 ? body.Size : body.Quota;
         call.AddDetail("max_bytes", bytes > 0 ? bytes.ToString(CultureInfo.InvariantCulture) : "none");
         var current = await quotas.FindAsync(call.Get("bucket"), cancellationToken) ?? throw NoSuchBucket();

@@ -5,7 +5,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Minio.Admin;
 
-/// <summary>The call behind <c>mc admin info</c>. It describes the server that answers, which has no erasure sets or drives.</summary>
+/// <summary>The call behind <c>mc admin info</c>. The response describes only this server, and lists no erasure sets or drives.</summary>
 internal sealed class ServerOperations(OpenedStore store, BleepStoreOptions options, AdminAuthorizer authorizer, TimeProvider time) : IAdminOperations
 {
     private readonly long _started = time.GetTimestamp();

@@ -18,7 +18,7 @@ internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEd
         new("GET", "info-access-key", Action: null, GetAsync) { IsEncrypted = true },
     ];
 
-    /// <summary>MinIO reports a key that never expires with the Unix epoch.</summary>
+    /// <summary>Returns the key's expiration time. As in MinIO, the Unix epoch means that the key never expires.</summary>
     public static DateTime ExpirationOf(CredentialRecord key) => (key.ExpiresAt ?? DateTimeOffset.UnixEpoch).UtcDateTime;
 
     private async Task<JsonNode?> ListAsync(AdminCall call, CancellationToken cancellationToken)

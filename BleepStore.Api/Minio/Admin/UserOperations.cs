@@ -32,7 +32,7 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
     {
         var name = call.Get("accessKey");
 
-        // A non-administrator can change a password only by signing the request with that password.
+        // Users without admin permissions can change only their own password, and must sign the request with the current password.
         var isOwnPassword = call.Caller.AccessKey == name && call.Caller.User == name;
         await (isOwnPassword
             ? authorizer.RequireForOwnerAsync(call, name, "admin:CreateUser", "iam:UpdateAccessKey", cancellationToken)

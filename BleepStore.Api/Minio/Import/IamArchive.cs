@@ -5,7 +5,10 @@ using System.Text.Json.Serialization;
 
 namespace BleepStore.Api.Minio.Import;
 
-/// <summary>The contents of the archive that <c>mc admin cluster iam export</c> writes. Each property is one JSON file, keyed by name.</summary>
+/// <summary>
+/// The contents of the archive that <c>mc admin cluster iam export</c> writes. Each property holds one JSON file of the archive, as a
+/// dictionary of that file's entries by name.
+/// </summary>
 internal sealed record IamArchive(
     Dictionary<string, JsonElement>? Policies = null,
     Dictionary<string, IamArchive.User?>? Users = null,

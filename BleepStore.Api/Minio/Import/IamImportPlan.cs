@@ -24,7 +24,8 @@ internal enum IamImportPhase
 /// <summary>The changes that make the store match an archive.</summary>
 internal sealed class IamImportPlan
 {
-    // With a shared database, each identity change waits for other servers' caches. Apply changes in parallel so that these waits overlap.
+    // With a shared database, each identity change waits until other servers no longer use their cached copy of the identity. Apply changes
+    // in parallel so that these waits overlap.
     private const int Parallelism = 32;
 
     private readonly List<Step> _steps = [];

@@ -20,7 +20,10 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     private readonly Dictionary<string, string> _policyArns = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<string>> _memberships = new(StringComparer.Ordinal);
 
-    /// <summary>Translates a policy and reports the differences. An unreadable policy becomes a deny-all policy, because it may contain a Deny.</summary>
+    /// <summary>
+    /// Translates a policy and reports the differences. A policy that cannot be translated is replaced with one that denies everything,
+    /// because the original may contain a Deny statement.
+    /// </summary>
     public static string Translate(string text, string subject, IamImportPlan plan)
     {
         try
@@ -75,7 +78,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         return users;
     }
 
-    /// <summary>Reports or deletes the identities from earlier imports that the archive no longer has.</summary>
+    /// <summary>Reports or deletes identities that were imported earlier but are no longer in the archive.</summary>
     public async Task PlanDeletionsAsync(bool delete, CancellationToken cancellationToken)
     {
         foreach (var identity in _local.Where(pair => !_claimed.Contains(pair.Key) && ImportMark.IsImported(pair.Value)).Select(pair => pair.Value))
@@ -135,7 +138,8 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         }
     }
 
-    // If IAM rejects the name of a group or policy, or the name is taken, use a stable replacement. Clients do not depend on these names.
+    // If IAM rejects the name of a group or policy, or the name is taken, derive a replacement name that is the same in every import.
+    // Clients do not depend on these names.
     private IdentityRecord NewNamedRecord(IdentityKind kind, string name, string? document)
     {
         var renamed = string.Concat(name.Take(MaxRenamedPrefix).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')) + "-" + ImportMark.Hash(name)[..12];

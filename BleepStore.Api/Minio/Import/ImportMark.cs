@@ -5,7 +5,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Minio.Import;
 
-/// <summary>A tag with a hash of the state that an import wrote. It tells a later import whether the identity has been changed locally.</summary>
+/// <summary>
+/// The tag that an import adds to each user, group and policy. The tag holds a hash of the imported state, so that a later import can
+/// detect whether the identity has been changed locally.
+/// </summary>
 internal static class ImportMark
 {
     private const string Key = "bleepstore:minio-import";

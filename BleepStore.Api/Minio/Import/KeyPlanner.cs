@@ -14,7 +14,7 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
 
     /// <summary>Plans the creation, update and deletion of keys.</summary>
     /// <param name="users">The users that are imported.</param>
-    /// <param name="delete">Whether to delete the keys from earlier imports that the archive no longer has.</param>
+    /// <param name="delete">Whether to delete keys that were imported earlier but are no longer in the archive.</param>
     public async Task PlanAsync(IReadOnlySet<string> users, bool delete, CancellationToken cancellationToken)
     {
         var claimed = new HashSet<string>(users, StringComparer.Ordinal);

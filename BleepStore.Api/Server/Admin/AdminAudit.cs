@@ -7,7 +7,7 @@ namespace BleepStore.Api.Server.Admin;
 /// <summary>Selects the parameters of an admin request that appear in its audit record.</summary>
 internal static class AdminAudit
 {
-    // An allowlist, because other text can hold secrets, such as secret_key and session_token.
+    // Only these text fields are recorded, because other fields, such as secret_key and session_token, can hold secrets.
     private static readonly string[] TextFields =
     [
         "name", "path", "account", "id", "arn", "bucket", "prefix", "from", "to", "to_bucket", "target", "snapshot", "addr",
@@ -16,7 +16,7 @@ internal static class AdminAudit
 
     public static void AddQuery(AuditRecord record, S3Query query) => record.Details.AddRange(TextFields.Select(name => (name, query[name])));
 
-    /// <summary>Adds the numbers, flags and allowed text of a body that was already validated against its type.</summary>
+    /// <summary>Records a JSON body's numbers, Booleans and allowed text fields. The caller must already have validated the body.</summary>
     public static void AddBody(AuditRecord record, byte[] json)
     {
         using var document = JsonDocument.Parse(json);

@@ -54,7 +54,7 @@ internal sealed partial class AdminPipeline(
         await WriteAsync(context, result, requestId, context.RequestAborted);
     }
 
-    /// <summary>Writes the record of an audited route, or of any request whose credentials were not accepted.</summary>
+    /// <summary>Writes the audit record if the route is audited or if the request's credentials were rejected.</summary>
     private void Audit(AuditRecord record, AdminResponse? result)
     {
         (record.Status, record.Error) = (result?.Status, (result?.Body as AdminErrorDetail)?.Code);

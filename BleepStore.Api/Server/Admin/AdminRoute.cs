@@ -10,7 +10,7 @@ internal sealed record AdminRoute(string Method, string Path, AdminHandler Handl
     /// <summary>The name in traces and audit records.</summary>
     public string Name { get; } = $"{Method} {Path}";
 
-    /// <summary>True unless the route only reads.</summary>
+    /// <summary>True if requests are written to the audit log, which applies to every method except GET and HEAD.</summary>
     public bool IsAudited => Method is not ("GET" or "HEAD");
 
     /// <summary>Matches a path against the template. <paramref name="argument"/> receives the route parameter, still percent-encoded.</summary>

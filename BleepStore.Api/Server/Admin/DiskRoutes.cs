@@ -7,7 +7,10 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Routes under <c>/admin/disks</c> that list and change the disks. The body names the disk, because a name can be a path.</summary>
+/// <summary>
+/// Routes under <c>/admin/disks</c> that list and change the disks. Requests identify the disk in the body instead of the URL, because a
+/// disk's name can be a file path.
+/// </summary>
 internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, DiskReporter reporter) : IAdminRoutes
 {
     public const string ListPath = "/admin/disks";
@@ -27,13 +30,14 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     private string? LocalNode => options.Cluster?.Self.Id;
 
     /// <summary>Finds a disk by its ID, its path, or its node and path.</summary>
-    /// <exception cref="AdminException">No disk or several disks have this name.</exception>
+    /// <exception cref="AdminException">The name matches no disk, or matches more than one.</exception>
     internal static DiskView Resolve(DiskView[] disks, string name)
     {
         var trimmed = Path.TrimEndingDirectorySeparator(name);
         var matches = Array.FindAll(disks, disk => name.Equals(disk.Id, StringComparison.OrdinalIgnoreCase) || trimmed == disk.Path || trimmed == disk.Location);
 
-        // A replaced disk is listed next to its replacement until its shards have been rebuilt.
+        // A replaced disk stays in the list until its shards have been rebuilt, and has the same path as its replacement. Choose the
+        // replacement.
         if (matches.DistinctBy(disk => disk.Node, StringComparer.Ordinal).Count() == 1 && Array.FindAll(matches, disk => disk.Online || disk.State is "active" or "failed") is [var current])
         {
             return current;

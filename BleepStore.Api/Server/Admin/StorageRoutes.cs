@@ -59,7 +59,7 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
             ? AdminResponse.Conflict($"Cannot search for orphans while disk {offline.Id} is offline. Bring it back, or replace or drain it.")
             : AdminResponse.Lines(token => ScanAsync(includeForeign, delete, token));
 
-    // The summary comes last, so a response without it was interrupted.
+    // The summary is the last line. If it is missing, the client knows that the scan was interrupted.
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ScanAsync(bool includeForeign, bool delete, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (count, bytes, skipped) = (0L, 0L, 0L);

@@ -52,7 +52,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
 
         if ((Directory.Exists(EtcdDirectoryOf(cluster)) || !ClusterNode.IsNew(cluster)) && !File.Exists(markerPath))
         {
-            // The cluster already has a store, so this database is a leftover.
+            // The cluster already has its own metadata, so this standalone database is left over and must not be converted.
             return null;
         }
 
@@ -87,7 +87,10 @@ internal sealed class ClusterConversion : IAsyncDisposable
         }
     }
 
-    /// <summary>Durably records that the standalone database of a store supersedes any metadata in the cluster directory.</summary>
+    /// <summary>
+    /// Durably writes a marker file. The marker means that the store's standalone database supersedes any metadata in the cluster
+    /// directory.
+    /// </summary>
     public static void MarkDatabaseAsCurrent(ClusterSettings cluster, string storeId)
     {
         Directory.CreateDirectory(cluster.Directory);

@@ -14,8 +14,8 @@ namespace BleepStore.Api.Server.Clustering;
 internal static class MetadataCopy
 {
     /// <summary>
-    /// Copies a store that no server is using into an empty one, and re-encrypts its secrets. Includes the boot records (one per server start),
-    /// which are needed to find orphaned blobs.
+    /// Copies all metadata into an empty store and re-encrypts the secrets. No server may be using the source. The copy includes the boot
+    /// records (one per server start), which are needed to find orphaned blobs.
     /// </summary>
     public static async Task CopyAsync(
         IMetadataStore source, RootKey sourceKey, IMetadataStore target, RootKey targetKey, TimeProvider time, CancellationToken cancellationToken)

@@ -94,9 +94,9 @@ internal static class StandaloneConversion
 
         MetadataCopy.MoveAside(database, ".unused");
 
-        // Write the marker before the database gets its final name, because a standalone server can accept writes from that moment on.
-        // The marker keeps a second conversion or a cluster startup from using the older cluster metadata.
-        // If the database is never renamed, startup discards the marker.
+        // Write a marker file that declares the cluster metadata outdated, so that neither a second conversion nor a cluster startup uses
+        // that metadata. Do this before the database gets its final name, because a standalone server can accept writes from that moment
+        // on. If the database is never renamed, startup discards the marker.
         ClusterConversion.MarkDatabaseAsCurrent(cluster, store.StoreId);
         File.Move(database + UnfinishedSuffix, database);
         FileCalls.SyncDirectory(directory);

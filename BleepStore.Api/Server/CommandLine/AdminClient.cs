@@ -22,7 +22,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     public void DisableTimeout() => _http.Timeout = Timeout.InfiniteTimeSpan;
 
     /// <summary>Sends a request and returns the JSON response body, which may be empty.</summary>
-    /// <param name="pathAndQuery">Percent-encoded.</param>
+    /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
     /// <param name="body">The JSON request body, or null.</param>
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
     public async Task<string> SendAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
@@ -32,7 +32,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     }
 
     /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
-    /// <param name="pathAndQuery">Percent-encoded.</param>
+    /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET")
     {

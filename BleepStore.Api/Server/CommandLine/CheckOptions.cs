@@ -39,7 +39,7 @@ internal sealed class CheckOptions
 
     public IEnumerable<Option> ScrubCommandOptions => [.. _common.All, _rate, _checksums, _json];
 
-    /// <summary>Adds the data directory as a positional argument.</summary>
+    /// <summary>Adds the positional argument that takes the data directory or the disks.</summary>
     public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
 
     public CheckArguments ReadFsck(ParseResult parsed) => new(

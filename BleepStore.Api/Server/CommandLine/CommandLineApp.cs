@@ -11,7 +11,8 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>Parses the <c>bleepstore</c> command line and runs the selected command.</summary>
 internal static class CommandLineApp
 {
-    // Under dotnet run, the project file passes this option first. Its value is the repository root.
+    // When the server is started with "dotnet run", the project file passes this option as the first argument. Its value is the repository
+    // root.
     private const string CheckoutOption = "--checkout";
 
     /// <summary>Runs the command and returns its exit code.</summary>

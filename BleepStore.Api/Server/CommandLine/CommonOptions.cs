@@ -32,7 +32,7 @@ internal sealed class CommonOptions
         command.Arguments.Add(_folders);
         command.Validators.Add(result =>
         {
-            // The parser would otherwise bind an unknown option to this argument.
+            // Without this check, the parser would treat an unknown option as a directory name.
             if (Array.Find(result.GetValue(_folders) ?? [], folder => folder.StartsWith('-')) is { } unknown)
             {
                 result.AddError($"Unrecognized command or argument '{unknown}'.");

@@ -13,7 +13,8 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>The <c>disk</c> commands. Results go to standard output, and progress goes to standard error.</summary>
 internal sealed class DiskCommands(CommandBuilder cli)
 {
-    // The state of a disk follows the repair queue with a short delay.
+    // A wait fails after this many consecutive polls find only unrecoverable blobs in the repair queue. A single poll is not enough,
+    // because a disk's state is updated a short time after the queue changes.
     private const int MaxStuckPolls = 10;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
@@ -38,7 +39,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
         new RestoreMetadataCommand(cli).Create(),
     };
 
-    // A relative path has a meaning only if the server runs on this machine.
+    // Make a relative path absolute only if the server runs on this machine. A local directory means nothing to a remote server.
     private static string ToServerPath(AdminClient client, string name) => client.Server.IsLoopback && Directory.Exists(name) ? Path.GetFullPath(name) : name;
 
     private static async Task<(DisksView View, string Json)> QueryAsync(AdminClient client, CancellationToken cancellationToken)
@@ -49,7 +50,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private static async Task<DiskView> SendAsync(AdminClient client, string path, string body, CancellationToken cancellationToken)
     {
-        // Before a drain starts, the server may have to list the shards on the disk.
+        // The response can take a long time, because the server may have to list all shards on the disk before a drain starts.
         client.DisableTimeout();
         return JsonSerializer.Deserialize(await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), DiskClientJson.Default.DiskView)!;
     }

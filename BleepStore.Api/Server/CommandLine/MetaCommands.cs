@@ -51,7 +51,8 @@ internal sealed class MetaCommands(CommandBuilder cli)
         var path = Path.GetFullPath(parsed.GetValue(_file)!);
         var unfinished = path + ".new";
         long count;
-        // The file may contain secrets, so only its owner can read it. It gets its final name once it is complete.
+        // The file may contain secrets, so make it readable only by its owner. Write it under a temporary name, and rename it once it is
+        // complete.
         await using (var file = MetadataFiles.CreatePrivate(unfinished, FileShare.None))
         {
             await using (var buffered = new BufferedStream(file, 1 << 20))

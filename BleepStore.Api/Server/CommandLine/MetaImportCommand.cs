@@ -123,7 +123,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         return ExitCodes.Success;
     }
 
-    // A dry run must not create the store, so if none exists, the import is planned against an empty in-memory store.
+    // A dry run must not create the store. If the store does not exist yet, plan the import against an empty in-memory store.
     private static async Task<IMetadataStore> OpenMetadataAsync(MetadataOptions options, HostEnvironmentValues environment, bool isDryRun, CancellationToken cancellationToken)
     {
         if (isDryRun && options.IsOnDisk && !Path.Exists(options.Location))
@@ -156,8 +156,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
     }
 
     /// <summary>
-    /// Opens the exported store's storage read-only. Warns and returns null if the storage is unavailable, for example because the object data has
-    /// not been copied yet.
+    /// Opens the storage that holds the exported store's object data, in read-only mode. Warns and returns null if the storage is
+    /// unavailable, for example because the object data has not been copied yet.
     /// </summary>
     private async Task<IObjectStorage?> TryOpenStorageAsync(
         BleepStoreOptions options, string storeId, IMetadataStore emptyMetadata, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -168,7 +168,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         {
             try
             {
-                // With empty metadata, the pool reads a blob only at the exported locator, and does not follow it to where the database has moved it.
+                // Give the disk pool empty metadata. The pool then looks for each blob only at the location that the export records, even
+                // if the configured database records that the blob has moved.
                 var request = new PoolStorageFactory.Request(options, emptyMetadata, DiskAccess.ReadOnly, environment) { StoreId = storeId };
                 await using var storageFactory = await PoolStorageFactory.TryAcquireAsync(request, cancellationToken)
                     ?? await StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);

@@ -56,7 +56,7 @@ internal sealed class QuotaCommands(CommandBuilder cli)
     private Command Request(string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, AdminClient, CancellationToken, Task<string>> send)
         => cli.CreateAdmin(name, description, symbols, async (parsed, client, token) =>
         {
-            // The server may first have to count all versions of a large bucket.
+            // The response can take a long time, because the server may first have to count all versions in a large bucket.
             client.DisableTimeout();
             return await cli.PrintAsync(await send(parsed, client, token));
         });

@@ -18,7 +18,9 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Runs a backup and returns the exit code.</summary>
-    /// <param name="reason">Why the store could not be opened in this process. This exception is thrown if no server responds either.</param>
+    /// <param name="reason">
+    /// Why the store could not be opened in this process. If no server responds, this method throws that exception.
+    /// </param>
     public async Task<int> RunAsync(CancellationToken stop, StartException? reason = null)
     {
         using var client = new AdminClient(options, arguments.Url);

@@ -55,8 +55,8 @@ internal static class RestoreCommand
     }
 
     /// <summary>
-    /// Checks up front that the restored store will have its root key, which decrypts its secrets. Returns the key if it must be installed from the
-    /// backup.
+    /// Checks up front that the restored store will have its root key, which decrypts its secrets. Returns the key if it must be installed
+    /// from the backup, and null otherwise.
     /// </summary>
     private static async Task<RootKey?> RequireRootKeyAsync(
         BackupRepository repository, SnapshotManifest manifest, BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>The parsed arguments of <c>serve</c>.</summary>
 /// <param name="File">The configuration file, or null for the default.</param>
-/// <param name="ReadyFile">An optional file that receives the bound URLs once the server is ready.</param>
+/// <param name="ReadyFile">The file to which the server writes its URLs once it is ready, or null.</param>
 /// <param name="Environment">Environment variables by name.</param>
 /// <param name="Flags">Configuration overrides from flags, keyed by setting path, such as <c>server:port</c>.</param>
 internal sealed record ServeArguments(
@@ -46,7 +46,7 @@ internal sealed class ServeOptions
     /// <summary>All options, in the order of the help text.</summary>
     public IEnumerable<Option> All => [.. _common.All, .. _keys.Select(key => key.Option), _readOnly, _readyFile];
 
-    /// <summary>Adds the data directory as a positional argument.</summary>
+    /// <summary>Adds the positional argument that takes the data directory or the disks.</summary>
     public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
 
     public ServeArguments Read(ParseResult parsed, IReadOnlyDictionary<string, string> environment)

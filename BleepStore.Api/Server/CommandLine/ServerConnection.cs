@@ -28,8 +28,8 @@ internal static class ServerConnection
         => new UriBuilder(isTls ? "https" : "http", host is "*" or "0.0.0.0" or "::" or "[::]" ? "127.0.0.1" : host, port).Uri;
 
     /// <summary>
-    /// Creates a handler that also trusts the server's configured certificate. Commands usually connect to a loopback address, which that certificate
-    /// rarely covers.
+    /// Creates a handler that also trusts the server's configured certificate. Normal validation would often fail, because commands usually
+    /// connect to a loopback address and the certificate rarely lists that address.
     /// </summary>
     public static HttpMessageHandler CreateHandler(ServerOptions server)
     {

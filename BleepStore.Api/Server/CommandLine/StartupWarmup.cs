@@ -5,7 +5,10 @@ using BleepStore.Common;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Initializes the libraries that opening a store needs, on another core while the main thread configures the web host.</summary>
+/// <summary>
+/// Initializes the libraries that are needed to open a store. This work runs on another thread while the main thread configures the web
+/// host.
+/// </summary>
 internal static class StartupWarmup
 {
     /// <summary>Starts the work and returns immediately. Failures are ignored, because each one recurs when the library is first used.</summary>

@@ -8,7 +8,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Reads and validates one entry of <c>server.buckets</c> that has settings. Every error names the bucket.</summary>
+/// <summary>Reads and validates a <c>server.buckets</c> entry that has settings as well as a name. Every error names the bucket.</summary>
 internal sealed class DeclaredBucketReader(SettingReader settings, string entry, string name)
 {
     public static readonly SettingType<string> Name = SettingTypes.TextWhere(BucketName.IsValid, "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots");

@@ -4,7 +4,9 @@ namespace BleepStore.Api.Server.Configuration;
 internal static class ManagedIdentitySetting
 {
     /// <summary>Reads the setting in one section.</summary>
-    /// <param name="conflictingKey">The name of the section's fixed-credentials setting, or null if that setting is not set.</param>
+    /// <param name="conflictingKey">
+    /// The name of a setting in the same section that supplies explicit credentials, or null if no such credentials are configured.
+    /// </param>
     public static bool Read(SettingReader settings, string section, string? conflictingKey = null)
     {
         var key = section + ".use_managed_identity";

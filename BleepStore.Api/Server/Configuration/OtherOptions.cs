@@ -76,7 +76,9 @@ internal static class ScrubSection
 
     private static readonly TimeSpan ReplicaInterval = TimeSpan.FromDays(30);
 
-    /// <summary>Reads the section. Scrubs are scheduled by default only where they can repair data from replicas.</summary>
+    /// <summary>
+    /// Reads the section. By default, scrubs are scheduled only if the store has redundant data from which a scrub can repair corruption.
+    /// </summary>
     public static ScrubOptions Read(SettingReader settings, bool hasReplicas) => new()
     {
         Interval = settings.Read("scrub.interval", hasReplicas ? ReplicaInterval : TimeSpan.Zero, SettingTypes.Duration),
@@ -109,7 +111,9 @@ internal sealed record ObservabilityOptions
     /// <summary>When false, <c>/health</c> omits details and the probe endpoints are disabled.</summary>
     public required bool HealthCheck { get; init; }
 
-    /// <summary>The number of buckets, and of accounts, that get their own usage metrics. Zero turns those metrics off.</summary>
+    /// <summary>
+    /// The maximum number of buckets that get their own usage metrics. The same limit applies to accounts. Zero turns those metrics off.
+    /// </summary>
     public int UsageSeries { get; init; }
 
     public static ObservabilityOptions Read(SettingReader settings)

@@ -3,12 +3,12 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>Reads a secret from a file, such as a Docker or Kubernetes secret or a systemd credential.</summary>
 internal static class SecretFile
 {
-    /// <summary>The suffix that turns the key of a secret setting into the key of its file.</summary>
+    /// <summary>The suffix of a setting that names a secret's file, as in <c>auth.secret_key_file</c>.</summary>
     public const string Suffix = "_file";
 
     /// <summary>
-    /// Returns the file's text without a byte order mark and trailing line breaks, or an error. An error names the path only if the file exists,
-    /// because the secret itself may have been given as the path.
+    /// Returns the file's text or an error. Any byte order mark and trailing line breaks are removed from the text. If the file does not
+    /// exist, the error omits the path, because the user may have entered the secret itself instead of a path.
     /// </summary>
     public static (string? Secret, string? Error) Read(string path)
     {

@@ -29,7 +29,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     /// <summary>Returns a key's value, or <paramref name="fallback"/> if it is missing or invalid.</summary>
     /// <param name="isSecret">True if the value must not be shown. A secret can also come from the file named by <c>KEY_file</c>.</param>
-    /// <param name="allowsFile">True if a value that is not secret can come from a file too.</param>
+    /// <param name="allowsFile">True to also accept <c>KEY_file</c> for a value that is not secret.</param>
     public T Read<T>(string key, T fallback, SettingType<T> type, bool isSecret = false, bool allowsFile = false)
     {
         _known.Add(Pattern(key));
@@ -111,8 +111,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     }
 
     /// <summary>
-    /// Reads a list of paths from the one source with the highest precedence, so that sources are never merged. Only a single string is split at
-    /// commas, because a path in a sequence may contain one.
+    /// Reads a list of paths. If several sources set the list, only the source with the highest precedence is used. A list that is given as
+    /// a single string is split at commas. The entries of a sequence are not split, because a path may contain a comma.
     /// </summary>
     public ImmutableArray<string> ReadPaths(string key)
     {
@@ -172,7 +172,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>Returns whether any key is set below the given one.</summary>
     public bool IsSection(string key) => configuration.GetSection(PathOf(key)).GetChildren().Any();
 
-    /// <summary>Rejects the key of an unsupported feature unless its value disables that feature.</summary>
+    /// <summary>Checks the key of an unsupported feature. The only accepted values are those that disable the feature.</summary>
     public void RejectUnsupported(string key, params string[] allowedValues)
     {
         _known.Add(key);

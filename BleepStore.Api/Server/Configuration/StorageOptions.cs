@@ -29,12 +29,17 @@ internal sealed record StorageOptions
     /// <summary>The root directory of the <c>local</c> backend.</summary>
     public required string LocalRoot { get; init; }
 
-    /// <summary>The absolute paths of the configured disks. If there are any, <see cref="LocalRoot"/> is used only if it is among them.</summary>
+    /// <summary>
+    /// The absolute paths of the configured disks. When this list is not empty, it replaces <see cref="LocalRoot"/>, which is then used
+    /// only if it is also listed here.
+    /// </summary>
     public ImmutableArray<string> Disks { get; init; } = [];
 
     public PoolOptions Pool { get; init; } = new();
 
-    /// <summary>The pause between metadata snapshots on the disks of a single node. Zero disables them.</summary>
+    /// <summary>
+    /// The interval between the metadata snapshots that a standalone server writes to its disks. Zero disables the snapshots.
+    /// </summary>
     public TimeSpan MetadataSnapshotInterval { get; init; }
 
     /// <summary>The maximum size in bytes of a blob stored in a pack (a file that holds many small blobs). Zero disables packs.</summary>
@@ -61,7 +66,10 @@ internal sealed record StorageOptions
     /// <summary>True if a cloud provider holds the blobs.</summary>
     public bool IsRemote => Backend is StorageBackend.Aws or StorageBackend.Azure or StorageBackend.Gcp;
 
-    /// <summary>The object data directory of the <c>local</c> or <c>sqlite</c> backend. Null for other backends, and if disks are listed.</summary>
+    /// <summary>
+    /// The object data directory of the <c>local</c> or <c>sqlite</c> backend. Null for other backends. Also null if <c>storage.disks</c>
+    /// is set.
+    /// </summary>
     public string? Directory => Backend switch
     {
         StorageBackend.Local when Disks.IsEmpty => Path.GetFullPath(LocalRoot),

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Server.Hosting;
 internal static class AdmissionRegistration
 {
     /// <summary>Adds the memory budget and the request limits.</summary>
-    /// <param name="code">The code of the disk pool, or null without a pool.</param>
+    /// <param name="code">The erasure code of the disk pool, or null if the store has no pool.</param>
     public static IServiceCollection AddAdmission(this IServiceCollection services, BleepStoreOptions options, ErasureCode? code, TimeProvider time)
     {
         services.AddSingleton(new MemoryBudget(options.Limits.RequestMemory is > 0 and var bytes ? bytes : MemoryBudget.DefaultLimitBytes, time));
@@ -26,7 +26,7 @@ internal static class AdmissionRegistration
     {
         if (options.Storage.Backend is not (StorageBackend.Local or StorageBackend.Memory))
         {
-            // An upload needs two part buffers, because a gateway backend fills one part while it sends another.
+            // An upload needs two part buffers, because the cloud and SQLite backends fill one part while they send another.
             return new BufferSizes(2L * BlobUpload.DefaultPartSize, options.Storage.Naming == ObjectNaming.Key ? PlainFormat.ChunkSize : FrameLayout.FrameSize);
         }
 
@@ -36,8 +36,10 @@ internal static class AdmissionRegistration
             return BufferSizes.Local with { WriteBytes = writeBytes };
         }
 
-        // A node reserves no memory for incoming shards, because nodes that wait for each other's memory could deadlock. Instead, the node that
-        // receives an upload reserves memory for all shards. If load is evenly spread, this extra reservation covers the node's incoming shards.
+        // A node reserves no memory for the shards that other nodes send to it, because two nodes could deadlock while each waits for the
+        // other's memory. Instead, the node that receives an upload from a client reserves memory for all of the upload's shards, including
+        // those that it sends away. If load is evenly spread, a node receives about as many shards as it sends, so this extra reservation
+        // covers them.
         return BufferSizes.Local with
         {
             WriteBytes = ShardWriter.MaxBufferBytes + (width * writeBytes),

@@ -40,7 +40,7 @@ internal static class BackupRegistration
     public static string LocationOf(BleepStoreOptions options)
         => options.Cluster is null ? $"{options.Metadata.Location}, {(options.Storage with { Disks = [] }).Location}" : "cluster";
 
-    /// <summary>Opens a target to back up to.</summary>
+    /// <summary>Opens the folder or S3 location that a backup is written to.</summary>
     /// <exception cref="BackupTargetException">The name is invalid, or the folder overlaps the storage directory.</exception>
     public static IBackupTarget OpenTarget(string name, BleepStoreOptions options, Func<S3Access> access)
     {

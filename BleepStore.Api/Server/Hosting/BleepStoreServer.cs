@@ -116,7 +116,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
     /// Shuts down gracefully. For the duration of <c>server.drain_delay</c>, the server fails its readiness probe but keeps serving. It then rejects
     /// new requests and waits for in-flight requests.
     /// </summary>
-    /// <param name="abort">Skips the remaining grace period.</param>
+    /// <param name="abort">When canceled, ends the grace period immediately.</param>
     public async Task StopAsync(CancellationToken abort)
     {
         if (_isStopped)

@@ -75,7 +75,10 @@ internal sealed class BucketSeeding(IMetadataStore metadata, ServerOptions optio
         return BucketSettings.None with { Configurations = settings.Configurations.RemoveRange(others) };
     }
 
-    /// <summary>Returns the declared settings with the policy in its stored form, or without a policy if the stored one must be kept.</summary>
+    /// <summary>
+    /// Returns the declared settings, with the policy converted to the form in which it is stored. If the bucket's current policy must be
+    /// kept, the returned settings contain no policy.
+    /// </summary>
     private async Task<BucketSettings> ResolvePolicyAsync(DeclaredBucket declared, BucketRecord bucket, CancellationToken cancellationToken)
     {
         var (settings, stored) = (declared.Settings, bucket.Configurations.GetValueOrDefault(BucketAccess.PolicyName));

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Server.Hosting;
 /// replaces an idle one. If every connection has a request in progress, the new connection is closed. Thread-safe.
 /// </summary>
 /// <param name="maxConnections">The maximum number of open connections.</param>
-/// <param name="overflow">If set, excess connections count toward this other limit.</param>
+/// <param name="overflow">An optional second limit. When this limit is reached, further connections count toward the second limit.</param>
 internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? overflow = null)
 {
     /// <summary>The maximum number of replaced connections that may still be sending a response. If there are more, the oldest one is aborted.</summary>

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Derives a connection limit from the open file limit, reserving descriptors for storage and the database. Running out of descriptors aborts the
-/// runtime or makes the accept loop spin.
+/// Derives a connection limit from the open file limit, reserving descriptors for storage and the database. If the process runs out of file
+/// descriptors, the .NET runtime aborts or the loop that accepts connections spins.
 /// </summary>
 internal static class DescriptorLimit
 {

@@ -6,7 +6,10 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Says whether a store uses the disk pool, and where its disks may be. A store with one directory outside a cluster does not use the pool.</summary>
+/// <summary>
+/// Determines whether a store uses the disk pool (the storage that spreads object data over disks and nodes), and where its disks may be. A
+/// standalone store with a single directory does not use the pool.
+/// </summary>
 internal sealed class DiskLocations(BleepStoreOptions options)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -16,7 +19,7 @@ internal sealed class DiskLocations(BleepStoreOptions options)
         ? null
         : Path.Join(Path.GetDirectoryName(Path.GetFullPath(options.Metadata.SqlitePath)), KnownDisks.FileName);
 
-    /// <summary>The directory of a store that lists no disks.</summary>
+    /// <summary>The object data directory that is used when <c>storage.disks</c> is not set.</summary>
     public string SingleDirectory { get; } = DiskDiscovery.Normalize(options.Storage.LocalRoot);
 
     /// <summary>True if the node has already used the pool.</summary>
@@ -26,7 +29,7 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     /// <summary>True if a server with these options uses the pool.</summary>
     public bool NeedsPool => options.Storage.Backend == StorageBackend.Local && (options.Cluster is not null || !options.Storage.Disks.IsEmpty || HasPool);
 
-    /// <summary>The configured and remembered directories.</summary>
+    /// <summary>The configured directories, plus those recorded in the file at <see cref="ListPath"/>.</summary>
     public ImmutableArray<string> All
     {
         get
@@ -36,7 +39,10 @@ internal sealed class DiskLocations(BleepStoreOptions options)
         }
     }
 
-    /// <summary>Returns true if any directory belongs to a store. A hung disk does not delay the answer from another.</summary>
+    /// <summary>
+    /// Returns true if any directory belongs to a store. The directories are checked in parallel, so a hung disk does not delay finding the
+    /// store on another disk.
+    /// </summary>
     public async Task<bool> HasStoreAsync(CancellationToken cancellationToken)
     {
         var checks = All.Select(path => Task.Factory.StartNew(() => StorageRoot.IsThere(path), cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default));
@@ -53,8 +59,8 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     }
 
     /// <summary>
-    /// Returns the directories to treat as configured. If <c>storage.disks</c> is not set, returns <see cref="SingleDirectory"/>, or nothing if the node uses
-    /// other directories instead.
+    /// Returns the directories in <c>storage.disks</c>. If that setting is not set, the result is normally <see cref="SingleDirectory"/>.
+    /// The result is empty if the node has recorded its disks and that directory is not among them or has been drained.
     /// </summary>
     public ImmutableArray<string> FindConfigured(ImmutableArray<KnownDisk> remembered, ImmutableHashSet<DiskId> drained)
     {

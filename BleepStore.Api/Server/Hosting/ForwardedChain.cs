@@ -4,11 +4,10 @@ using Microsoft.Extensions.Primitives;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// The parsed <c>X-Forwarded-For</c>, <c>-Proto</c>, <c>-Host</c> and <c>-Port</c> headers or, if all are absent, <c>Forwarded</c> (RFC 7239). The
-/// two formats are never combined. A proxy typically writes only one format and passes the other through unchanged, so headers in the
-/// other format could contain values forged by the client.
-/// Each proxy appends an entry to the headers. The <c>hops</c> parameters select an entry by counting from the end: 1 is the entry
-/// written by the proxy nearest to this server.
+/// The parsed <c>X-Forwarded-For</c>, <c>-Proto</c>, <c>-Host</c> and <c>-Port</c> headers. If all four are absent, the <c>Forwarded</c>
+/// header (RFC 7239) is parsed instead. The two formats are never combined. A proxy typically writes only one format and passes the other
+/// through unchanged, so headers in the other format could contain values forged by the client. Each proxy appends an entry to the headers.
+/// The <c>hops</c> parameters select an entry by counting from the end: 1 is the entry written by the proxy nearest to this server.
 /// </summary>
 internal sealed class ForwardedChain
 {

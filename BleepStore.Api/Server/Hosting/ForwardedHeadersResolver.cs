@@ -85,7 +85,8 @@ internal sealed partial class ForwardedHeadersResolver(BleepStoreOptions options
     private static string WithPort(string host, int? port)
         => port is null || host.LastIndexOf(':') > host.LastIndexOf(']') ? host : string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
 
-    // The header suggests a missing server.trusted_proxies setting, but any client can forge it, so warn only once.
+    // X-Forwarded-For from an untrusted address suggests that a proxy is missing from server.trusted_proxies. Warn only once, because any
+    // client can forge the header.
     private void WarnOnce(HttpContext context)
     {
         if (!_hasWarned && context.Request.Headers.ContainsKey("X-Forwarded-For"))

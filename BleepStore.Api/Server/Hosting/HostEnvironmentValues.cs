@@ -23,7 +23,7 @@ internal sealed record HostEnvironmentValues
     /// <summary>The interactive terminal for the startup banner, or null to use the log.</summary>
     public TextWriter? Terminal { get; init; }
 
-    /// <summary>False when embedded in another application, where the server must not trim process memory.</summary>
+    /// <summary>False if the server is embedded in another application. The server then must not trim the process's memory.</summary>
     public bool OwnsProcess { get; init; } = true;
 
     /// <summary>An optional callback that runs last to add or replace services.</summary>

@@ -22,7 +22,9 @@ internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
 
     public bool IsFromProxy => isFromProxy;
 
-    /// <summary>True while the pipeline is handling an HTTP/1.1 request, so reads return body data.</summary>
+    /// <summary>
+    /// True while the pipeline is handling an HTTP/1.1 request. During that time, reads from the connection return body data.
+    /// </summary>
     public bool IsServing { get; set; }
 
     /// <summary>True when the next bytes of an HTTP/1.1 connection begin a request.</summary>

@@ -29,7 +29,8 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         Listen(kestrel, ListenerKind.S3, "server.host", options.Server.Host, "server.port", options.Server.Port, https, s3Limit);
         if (options.Server.AdminPort is { } adminPort)
         {
-            // Let admin connections overflow into the S3 limit, because the console's transfers and share links can exceed the admin reservation.
+            // Let admin connections overflow into the S3 limit, because the console's transfers and share links can need more connections
+            // than are reserved for the admin API.
             var adminLimit = new ConnectionLimit(DescriptorLimit.AdminConnections, overflow: options.Console.IsEnabled ? s3Limit : null);
             Listen(kestrel, ListenerKind.Admin, "server.admin_host", options.Server.AdminHost, "server.admin_port", adminPort, https, adminLimit);
         }

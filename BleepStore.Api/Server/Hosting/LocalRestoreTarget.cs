@@ -92,7 +92,8 @@ internal sealed class LocalRestoreTarget : RestoreTarget
 
     private static async Task RemoveInterruptedRestoreAsync(string database, string rootPath, CancellationToken cancellationToken)
     {
-        // A concurrent restore locks the storage root before creating its database, so holding that lock proves that no other restore is running.
+        // Every restore locks the storage root before it creates its database. Acquiring that lock therefore proves that no other restore
+        // is running.
         var files = new PhysicalFileSystem();
         files.CreateDirectory(rootPath);
         using var root = StorageRoot.Inspect(files, rootPath);
@@ -111,8 +112,9 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         }
     }
 
-    // The store ID is not enough, because the original store has the same one. A restore also writes a random boot number (the counter of server starts)
-    // to both its database and its storage, so compare that too.
+    // Returns true if the restore that created this database also wrote the storage. Comparing store IDs is not enough, because the
+    // original store has the same ID. A restore also writes a random boot number (the counter of server starts) to both its database and
+    // its storage, so compare that too.
     private static async Task<bool> WasWrittenByAsync(string database, StorageRoot root, CancellationToken cancellationToken)
     {
         await using var metadata = new SqliteMetadataStore(
@@ -120,7 +122,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         return metadata.StoreId == root.StoreId && await metadata.ListBootsAsync(node: 0, cancellationToken) is [var boot] && boot.Boot == root.HighestBoot;
     }
 
-    // Entries found on a new file system, or created by a restore before it claims the storage.
+    // Entries found on a new file system, or created by a restore before it writes store.json.
     private static bool IsIgnorableEntry(string path)
         => Path.GetFileName(path) is "lost+found" or StorageRoot.LockFileName or StorageRoot.NextIdentityFile
             || (Path.GetFileName(path) is "packs" or ".tmp" or ".multipart" && !Directory.EnumerateFileSystemEntries(path).Any());

@@ -21,7 +21,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
     private MarkedRestoreTarget(IMetadataStore metadata, IObjectStorage storage, uint mark)
         : base(metadata, storage) => _markerBoot = mark;
 
-    /// <summary>Claims the target, which must be empty.</summary>
+    /// <summary>Opens the target, which must be empty, and marks the restore as in progress.</summary>
     [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the restore target, or disposed in the catch block.")]
     public static async Task<RestoreTarget> AcquireAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)

@@ -34,7 +34,10 @@ internal static class MetadataStoreFactory
     /// <param name="isReadOnly">Opens the store read-only if the engine supports it.</param>
     /// <param name="newStoreId">The ID for a new store, or null to generate one.</param>
     /// <param name="node">The local cluster node. Null for CLI commands.</param>
-    /// <param name="log">Receives the reason for a long wait, and the notice of a format migration. By default, both are written to standard error.</param>
+    /// <param name="log">
+    /// Receives a message if opening has to wait a long time or migrates the metadata format. By default, these messages are written to
+    /// standard error.
+    /// </param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the store.")]
     public static async ValueTask<IMetadataStore> OpenAsync(
         MetadataOptions options,

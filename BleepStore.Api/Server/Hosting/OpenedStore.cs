@@ -25,13 +25,15 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     /// <summary>The local cluster node; null outside a cluster.</summary>
     public ClusterNode? Cluster { get; init; }
 
-    /// <summary>The disk pool; null for a single directory outside a cluster, and for other backends.</summary>
+    /// <summary>The disk pool. Null if a standalone store uses a single directory, or if the storage backend is not <c>local</c>.</summary>
     public PoolObjectStorage? Pool => Storage as PoolObjectStorage;
 
     /// <summary>This node's disks, which <see cref="Pool"/> owns; null without a pool.</summary>
     public LocalDiskSet? Disks { get; init; }
 
-    /// <summary>The loggers of the pool, which opens before the server's loggers exist.</summary>
+    /// <summary>
+    /// The disk pool's logger factory. The pool needs its own factory, because it is opened before the server's loggers exist.
+    /// </summary>
     public ILoggerFactory? Loggers { get; init; }
 
     public StorageOwnership Ownership { get; init; } = StorageOwnership.Untracked(Metadata);

@@ -22,7 +22,9 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
 
     public LocalDiskSet Disks => disks;
 
-    /// <summary>The path that sorts first, so that the name does not depend on the order of the directories in the configuration.</summary>
+    /// <summary>
+    /// The disk path that sorts first. This choice keeps the name independent of the order of the directories in the configuration.
+    /// </summary>
     public override string Name => disks.RealPaths.Min(StringComparer.Ordinal)!;
 
     public override string? StoreId => HighestBoot == 0 ? null : storeId;
@@ -53,7 +55,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             Node = node,
             Zone = options.Cluster?.Self.Zone,
 
-            // Exports and backups do not include the pool map, so its absence alone does not show that the disks are new.
+            // The pool map (the list of disks in the metadata) is not included in exports and backups. A missing map therefore means that
+            // the disks are new only if the metadata also references no blobs in the pool.
             IsFirstStart = request.Access == DiskAccess.Serve
                 && (map is null ? !backends.Contains(Placement.BackendName) : node.Length > 0 && entries.All(entry => entry.Node != node)),
             MayStartEmpty = request.AcceptsEmptyStorage || request.Cluster is not null,
@@ -61,7 +64,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             OfOtherNodes = entries.Where(entry => node.Length > 0 && entry.Node.Length > 0 && entry.Node != node).ToImmutableDictionary(entry => entry.Id, entry => entry.Node),
             MinFree = options.Storage.MinFree,
 
-            // Offline commands do not compact packs, so only explicit repairs write to the disks.
+            // Offline commands do not compact packs (files that hold many small blobs), so only explicit repairs write to the disks.
             Packs = request.Access == DiskAccess.Serve ? new PackOptions { Threshold = (int)options.Storage.LocalPackThreshold } : PackOptions.Off,
             CrashPoints = request.Environment.CrashPoints,
             Time = request.Environment.Time,
@@ -70,7 +73,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         settings = settings with { Directories = locations.FindConfigured(remembered, settings.Drained) };
         if (remembered.IsEmpty && options.Cluster is null && options.Storage.Disks.IsEmpty && !File.Exists(Path.Join(locations.SingleDirectory, DiskIdentity.FileName)))
         {
-            // The list was left behind by a store that has been deleted.
+            // The node's disk list (disks.json) was left behind by a store that has been deleted, so the current store has no pool.
             return null;
         }
 
@@ -111,7 +114,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         ? metadata.StoreId
         : locations.All.Select(path => StorageRoot.ReadIdentity(new PhysicalFileSystem(), path)?.StoreId).FirstOrDefault(id => id is not null) ?? metadata.StoreId;
 
-    // These mistakes are rejected before any directory becomes a disk, so that correcting the configuration is enough.
+    // Reject configuration mistakes before any directory is initialized as a disk, so that the operator only has to correct the
+    // configuration.
     private static void CheckFirstStart(Request request, LocalDiskSettings settings, DiskLocations locations, bool hasLegacyBlobs)
     {
         var (listed, single) = (request.Options.Storage.Disks, locations.SingleDirectory);
@@ -129,12 +133,12 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         }
     }
 
-    /// <summary>Says which pool to open, and for what purpose.</summary>
+    /// <summary>Specifies which pool to open, and for what purpose.</summary>
     internal sealed record Request(BleepStoreOptions Options, IMetadataStore Metadata, DiskAccess Access, HostEnvironmentValues Environment)
     {
         public ClusterNode? Cluster { get; init; }
 
-        /// <summary>The store that the disks must belong to, if that is not the store of <see cref="Metadata"/>.</summary>
+        /// <summary>The ID of the store that the disks must belong to, or null to use the store ID of <see cref="Metadata"/>.</summary>
         public string? StoreId { get; init; }
 
         /// <summary>True if empty directories are acceptable even though the metadata references blobs.</summary>

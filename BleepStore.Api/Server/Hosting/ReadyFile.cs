@@ -22,7 +22,9 @@ internal static class ReadyFile
         }
     }
 
-    /// <summary>Avoids JsonSerializer, whose type metadata would stay in memory just for these three values.</summary>
+    /// <summary>
+    /// Writes the JSON by hand, because JsonSerializer would keep its type metadata in memory just for these three values.
+    /// </summary>
     private static ReadOnlyMemory<byte> ToJson(Uri s3, Uri? admin)
     {
         var buffer = new ArrayBufferWriter<byte>();

@@ -42,7 +42,8 @@ internal static class RedisClients
                 settings.ConnectionString = parsed.ToString(includePassword: true);
                 settings.DisableTracing = !builder.Services.Any(service => service.ServiceType == typeof(TracerProvider));
 
-                // The queue health check covers every kind of target, and an unavailable broker must not delay startup or fail readiness.
+                // Turn off the integration's health check, because the server's queue health check already covers every kind of target.
+                // Also, an unavailable Redis server must not delay startup or fail the readiness probe.
                 settings.DisableHealthChecks = true;
                 settings.DisableAutoActivation = true;
             },
@@ -53,7 +54,7 @@ internal static class RedisClients
             });
     }
 
-    // The integration connects synchronously, which would block a thread pool thread.
+    // Use a dedicated thread, because the integration connects synchronously and would block a thread pool thread.
     private static Task<IConnectionMultiplexer> ResolveAsync(IServiceProvider services, string key) => Task.Factory.StartNew(
         () => services.GetRequiredKeyedService<IConnectionMultiplexer>(key), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 }

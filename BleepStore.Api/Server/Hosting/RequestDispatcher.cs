@@ -37,7 +37,8 @@ internal sealed class RequestDispatcher(
         }
     }
 
-    // RequestAborted alone is not enough: Kestrel cancels it asynchronously, and not at all if the connection closed right after a response.
+    // RequestAborted alone is not enough: Kestrel cancels that token asynchronously, and never cancels it if the connection closed right
+    // after a response.
     private static bool IsConnectionClosed(HttpContext context)
         => context.Features.Get<IConnectionLifetimeFeature>() is { ConnectionClosed.IsCancellationRequested: true } || context.RequestAborted.IsCancellationRequested;
 

@@ -12,8 +12,9 @@ namespace BleepStore.Api.Server.Hosting;
 /// <summary>The empty store that a backup is restored into. A server cannot open it until the restore completes.</summary>
 internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage storage) : IAsyncDisposable
 {
-    // Blob IDs contain the boot number, which increases at each server start. Stores restored from the same snapshot may share a backup repository, so
-    // each advances its boot number by a random amount to keep blob IDs unique.
+    // Blob IDs contain the boot number, which increases at each server start. Stores restored from the same snapshot may later back up to
+    // the same repository, where their blob IDs must not collide. Each restored store therefore advances its boot number by a random
+    // amount.
     private const int MinBootIncrement = 1 << 10;
     private const int MaxBootIncrement = 1 << 20;
 
@@ -21,7 +22,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
 
     public IObjectStorage Storage => storage;
 
-    /// <summary>Claims the configured metadata and storage locations.</summary>
+    /// <summary>Opens the configured metadata and storage locations and reserves them for the restore.</summary>
     /// <param name="environment">Provides cloud credentials.</param>
     /// <param name="storeId">The ID of the backed-up store.</param>
     /// <param name="highestBoot">The highest known boot number of the backed-up store.</param>

@@ -40,7 +40,7 @@ internal sealed class SocketBuffers(IMemoryPoolFactory<byte> fallback, int maxBl
 
     private sealed class Pool(SocketBuffers large, MemoryPool<byte> small) : MemoryPool<byte>
     {
-        // Only this size is always available.
+        // Report the size of Kestrel's own buffers, because the large buffers may all be in use.
         public override int MaxBufferSize => small.MaxBufferSize;
 
         public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => (minBufferSize <= MaxBufferSize ? large.TryRent() : null) ?? small.Rent(minBufferSize);

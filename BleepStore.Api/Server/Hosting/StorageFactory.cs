@@ -63,7 +63,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         return new Local(root, environment, PackOptions.Off);
     }
 
-    /// <summary>Durably records that a boot of the store may write to the storage.</summary>
+    /// <summary>Durably records the store ID and the boot number in the storage, to show that this boot may write to it.</summary>
     public virtual ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>Creates the storage, which takes ownership of the lock or client.</summary>

@@ -33,7 +33,9 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     /// <summary>Creates the logger of the disk pool, if the store has one.</summary>
     public Func<ILogger> CreateLogger { get; init; } = static () => NullLogger.Instance;
 
-    /// <summary>Locks the storage. Rejects storage that belongs to another store, or that is empty although the metadata references blobs.</summary>
+    /// <summary>
+    /// Locks the storage. Rejects storage that belongs to another store. Also rejects empty storage if the metadata references blobs.
+    /// </summary>
     public async Task<StorageFactory> OpenAsync(DiskAccess access, CancellationToken cancellationToken)
     {
         var storage = options.Storage;

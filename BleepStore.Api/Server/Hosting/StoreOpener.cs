@@ -28,7 +28,10 @@ namespace BleepStore.Api.Server.Hosting;
 /// </summary>
 internal static partial class StoreOpener
 {
-    /// <summary>The node number in every blob ID. It is the same on all servers; the boot number in the ID tells them apart.</summary>
+    /// <summary>
+    /// The node number in every blob ID. It is the same on all servers. Blob IDs from different servers differ in their boot number
+    /// instead.
+    /// </summary>
     public const uint Node = 0;
 
     // A placeholder boot for a process that writes no blobs.
@@ -254,7 +257,8 @@ internal static partial class StoreOpener
         }
     }
 
-    // Fail startup after an interrupted restore. Startup would create a new database, and the restore could not be run again.
+    // Fail startup after an interrupted restore. Otherwise, startup would create a new database, and that database would prevent the
+    // restore from being run again.
     private static void RequireRestored(MetadataOptions options)
     {
         if ((options.Engine == MetadataEngine.Sqlite || options.Etcd.Cluster is not null) && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
@@ -318,8 +322,8 @@ internal static partial class StoreOpener
         }
 
         var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
-        // A store that was imported without credentials has no secret to test the root key on. Use its store keys (the keys that wrap SSE-S3 data
-        // keys), which the root key also encrypts.
+        // The root key is normally tested by decrypting a credential, but a store that was imported without credentials has none. In that
+        // case, decrypt the store keys instead. They wrap SSE-S3 data keys, and are also encrypted with the root key.
         var storeKeys = wrapped.IsEmpty ? await metadata.ListStoreKeysAsync(cancellationToken) : [];
         var rootKey = RootKeyFile.Open(options, environment.Variables, mayCreate: wrapped.IsEmpty && storeKeys.IsEmpty && !options.Server.IsReadOnly);
         foreach (var credential in wrapped)

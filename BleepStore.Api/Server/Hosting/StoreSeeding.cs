@@ -132,7 +132,8 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
         return owner is not null && owner.AccessKeys.Contains(credential.AccessKey);
     }
 
-    // The server's loggers do not exist yet, and most startups have nothing to report.
+    // The server's loggers do not exist yet. Create a temporary logger only when it is needed, because most startups have nothing to
+    // report.
     private void WarnNotApplied(string bucket, string setting, string reason)
     {
         using var loggers = LoggerFactory.Create(environment.ConfigureLogging ?? (logging => ConsoleLogging.Configure(logging, options.Logging, isStarted: () => false)));

@@ -50,8 +50,8 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>
-    /// Reloads changed files once two consecutive calls see the same contents, to avoid loading a new certificate with an old key. Files that fail to
-    /// load are not retried until they change again.
+    /// Reloads the files if they have changed. To avoid loading a new certificate with an old key, the reload waits until two consecutive
+    /// calls see the same contents. Files that fail to load are not retried until they change again.
     /// </summary>
     /// <param name="error">The reason the changed files failed to load, or null.</param>
     /// <returns>True if a new certificate was loaded.</returns>

@@ -20,7 +20,10 @@ internal static class RootKeyFile
     private const string NextSuffix = ".next";
     private const string PreviousSuffix = ".previous";
 
-    /// <summary>The suffixes of all files that can hold a needed key. A rotation renames the first to the second, so reading them in this order misses no key.</summary>
+    /// <summary>
+    /// The suffixes of all files that can hold a needed key. A rotation renames the <c>.next</c> file to the main key file. A caller that
+    /// reads the files in this order finds every key, even if that rename happens in between.
+    /// </summary>
     public static string[] Suffixes => [NextSuffix, "", PreviousSuffix];
 
     /// <summary>Returns the key file's path, or null if the key comes from the environment or the store is in memory.</summary>

@@ -30,8 +30,8 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         => new(metadata, rootKey, RootKeyFile.PathOf(options, environment, metadata), environment.CrashPoints, environment.Time);
 
     /// <summary>
-    /// Generates a new root key and returns the number of re-encrypted rows. <paramref name="force"/> allows the rotation even if stopped servers
-    /// still have the old key.
+    /// Generates a new root key and returns the number of re-encrypted rows. Setting <paramref name="force"/> allows the rotation even if
+    /// stopped servers still have the old key.
     /// </summary>
     /// <exception cref="RootKeyException">The key does not come from a file, another server needs the key, or the files cannot be changed.</exception>
     public async Task<int> RotateAsync(bool force, CancellationToken cancellationToken)

@@ -5,8 +5,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Server.RootKeys;
 
 /// <summary>
-/// Prevents a key rotation from locking out other servers that share the metadata database. Each server has its own copy of the root key, which
-/// encrypts stored secrets. Does nothing if the metadata engine is not shared.
+/// Prevents a key rotation from locking out other servers that share the metadata database. Each server has its own copy of the root key,
+/// which encrypts stored secrets. This class does nothing if the metadata engine is not shared.
 /// </summary>
 /// <remarks>
 /// A rotation publishes the new key's ID and then looks for other servers. A starting server registers itself and then reads the ID.

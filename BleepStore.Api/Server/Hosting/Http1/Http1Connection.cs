@@ -82,8 +82,8 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
         _rejection = rejection;
     }
 
-    // Each replay runs Kestrel's handler again, which registers another callback. Keep only the latest, or a timeout from an earlier run would abort
-    // the connection.
+    // Each replay runs Kestrel's handler again, which registers another callback. Keep only the latest callback. Otherwise, a timeout from
+    // an earlier run would abort the connection.
     void IConnectionHeartbeatFeature.OnHeartbeat(Action<object> action, object state)
     {
         _heartbeatState = state;

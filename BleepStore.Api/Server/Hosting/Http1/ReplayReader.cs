@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace BleepStore.Api.Server.Hosting.Http1;
 
 /// <summary>
-/// A pipe reader that retains the bytes Kestrel failed to parse and can substitute other bytes. Request bodies pass through unchanged. Between
-/// requests, the reader keeps each buffer until the next read.
+/// A pipe reader that keeps the bytes that Kestrel failed to parse, and can give Kestrel other bytes in their place. Request bodies pass
+/// through unchanged. Between requests, the reader keeps each buffer until the next read.
 /// </summary>
 internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) : PipeReader
 {
@@ -18,7 +18,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
     private ReadOnlySequence<byte> _replay;
     private bool _needsMoreData;
 
-    /// <summary>The last buffer read if it starts with a request line; otherwise, empty.</summary>
+    /// <summary>The most recently read buffer, if it starts with a request line. Otherwise, an empty sequence.</summary>
     public ReadOnlySequence<byte> Head => _isHeld && _isAtRequestLine ? _last.Buffer : default;
 
     /// <summary>Discards the held buffer. Later reads return <paramref name="bytes"/> before any further input.</summary>

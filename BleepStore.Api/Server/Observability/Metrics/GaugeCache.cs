@@ -1,11 +1,11 @@
 namespace BleepStore.Api.Server.Observability.Metrics;
 
 /// <summary>
-/// Caches a reading from the metadata store for instrument callbacks, which are synchronous. The cache is refreshed before each scrape, or in the
-/// background when stale.
+/// Caches a value that is read from the metadata store, because instrument callbacks are synchronous and cannot await the read. The cache
+/// is refreshed before each scrape, or in the background when stale.
 /// </summary>
-/// <typeparam name="T">The reading.</typeparam>
-/// <param name="failed">Logs a failed reading.</param>
+/// <typeparam name="T">The type of the cached value.</typeparam>
+/// <param name="failed">Logs a failure to read the value.</param>
 internal sealed class GaugeCache<T>(Func<CancellationToken, Task<T>> read, Action<Exception> failed, TimeProvider time)
     where T : class
 {
@@ -16,7 +16,7 @@ internal sealed class GaugeCache<T>(Func<CancellationToken, Task<T>> read, Actio
     private Task _refresh = Task.CompletedTask;
     private long? _refreshedAt;
 
-    /// <summary>Refreshes a reading that is more than one second old, waiting at most two seconds.</summary>
+    /// <summary>Refreshes the value if it is more than one second old. Waits at most two seconds.</summary>
     public async Task RefreshAsync(CancellationToken cancellationToken)
     {
         try
@@ -25,11 +25,11 @@ internal sealed class GaugeCache<T>(Func<CancellationToken, Task<T>> read, Actio
         }
         catch (TimeoutException)
         {
-            // Use the cached reading so that an unresponsive store cannot block a scrape.
+            // Use the cached value so that an unresponsive store cannot block a scrape.
         }
     }
 
-    /// <summary>Returns the latest reading, or null if it is unknown.</summary>
+    /// <summary>Returns the latest value, or null if it is unknown.</summary>
     public T? Find()
     {
         _ = StartRefreshAsync();

@@ -3,8 +3,8 @@ using System.Diagnostics.Metrics;
 namespace BleepStore.Api.Server.Observability.Metrics;
 
 /// <summary>
-/// Aggregates measurements for <c>/metrics</c> from the runtime and from the meters of one .NET host (a process may run several hosts). Without a
-/// listener, recording a measurement costs one branch.
+/// Aggregates the measurements that <c>/metrics</c> serves. They come from the runtime and from the meters of one .NET host (a process may
+/// run several hosts). If nothing listens to the meters, recording a measurement costs only one conditional branch.
 /// </summary>
 internal sealed class MetricsRegistry : IDisposable
 {
