@@ -17,7 +17,10 @@ internal sealed class ServerCommand(CommandBuilder cli)
     private readonly Option<string?> _certificates = new("--certs-dir", "-S") { Description = "Directory with public.crt and private.key (default: ~/.minio/certs)", HelpName = "DIR" };
     private readonly Option<bool> _quiet = new("--quiet") { Description = "Log only warnings and errors" };
     private readonly Option<bool> _json = new("--json") { Description = "Log in JSON format" };
-    private readonly Option<bool> _anonymous = new("--anonymous") { Description = "Do not log requests, which include bucket names, object keys and client addresses" };
+    private readonly Option<bool> _anonymous = new("--anonymous")
+    {
+        Description = "Turn off the request log, which contains bucket names, object keys and client addresses",
+    };
     private readonly Option<string[]> _fileTransfer = new("--ftp", "--sftp") { Hidden = true };
 
     /// <summary>Removes the program name from <c>minio server …</c>. MinIO's container image accepts its command with or without that name.</summary>
@@ -27,7 +30,8 @@ internal sealed class ServerCommand(CommandBuilder cli)
     {
         var command = cli.Create(
             "server",
-            "Run the server with MinIO's flags and environment variables (sets server.compatibility to minio).",
+            "Run the server in place of 'minio server'. "
+                + "Accepts MinIO's flags and environment variables, and sets server.compatibility to minio.",
             [_directories, _address, _console, _certificates, _quiet, _json, _anonymous, _fileTransfer, .. _serve.All.Where(option => option.Name is "--config" or "--ready-file")],
             RunAsync);
         command.Validators.Add(result =>

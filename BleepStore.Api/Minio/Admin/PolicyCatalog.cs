@@ -37,7 +37,10 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
         {
             var translation = MinioPolicyTranslator.TranslateIdentityPolicy(text);
             return translation.Losses.IsEmpty ? translation.Document
-                : throw new MinioAdminException(StatusCodes.Status400BadRequest, code, "The policy was not saved, because it would change. " + string.Join(' ', translation.Losses));
+                : throw new MinioAdminException(
+                    StatusCodes.Status400BadRequest,
+                    code,
+                    "The policy was not saved, because its meaning would change on this server. " + string.Join(' ', translation.Losses));
         }
         catch (PolicyException e)
         {

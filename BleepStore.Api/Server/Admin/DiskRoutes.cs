@@ -90,7 +90,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
 
         if (IsUnmounted(old))
         {
-            return AdminResponse.Conflict($"{old.Path} is on the root file system, but the old disk was on another one. Mount the new drive first. "
+            return AdminResponse.Conflict(
+                $"{old.Path} is on the root file system, but the old disk was on a different file system. Mount the new drive first. "
                 + "To use the root file system, add another directory and drain the old disk.");
         }
 

@@ -70,7 +70,9 @@ internal sealed class ClusterConversion : IAsyncDisposable
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"This node has a standalone store at {database}. To convert it, list only this node in cluster.peers, start it, then add the other nodes. To join without it, move the database elsewhere.");
+                $"This node has a standalone store at {database}. "
+                + "To convert it, list only this node in cluster.peers, start it, then add the other nodes. "
+                + "To join a cluster without this store, move the database elsewhere.");
         }
 
         // Open the database before deleting any cluster metadata. If the database is unusable, the cluster directory may contain the only copy.

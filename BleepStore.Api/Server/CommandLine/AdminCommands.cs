@@ -84,7 +84,11 @@ internal sealed class AdminCommands(CommandBuilder cli)
 
     private Command Key()
     {
-        var force = new Option<bool>("--force") { Description = "Rotate even if stopped servers share this store. You must copy the new key file to them before you start them" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Rotate even if other servers, now stopped, also use this store. "
+                + "Copy the new key file to those servers before you start them",
+        };
         return new Command("key", "Manage the root key, which encrypts all secrets at rest.")
         {
             Request("show", "Show which root key is in use, without revealing the key.", HttpMethods.Get, _ => "/admin/root-key"),
@@ -117,7 +121,10 @@ internal sealed class AdminCommands(CommandBuilder cli)
 
     private Command DropDeadLetters(Argument<string?> letter, Func<ParseResult, string> selection)
     {
-        var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation in a terminal before deleting all dead letters" };
+        var yes = new Option<bool>("--yes")
+        {
+            Description = "Skip the confirmation prompt that a terminal shows before all dead letters are deleted",
+        };
         return cli.CreateAdmin(
             "drop", "Permanently delete one dead letter, or all dead letters if LETTER is omitted.", [letter, yes, _account], async (parsed, client, cancellationToken) =>
             {

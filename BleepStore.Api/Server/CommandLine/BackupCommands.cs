@@ -36,9 +36,16 @@ internal sealed class BackupCommands(CommandBuilder cli)
     private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Endpoint of an S3 target (default: from the AWS configuration)", HelpName = "URL" };
     private readonly Option<string?> _region = new("--region") { Description = "Region of an S3 target", HelpName = "REGION" };
     private readonly Option<bool> _managedIdentity = new("--use-managed-identity") { Description = "Access an S3 target with the AWS role of this pod, task or instance" };
-    private readonly Option<bool> _repair = new("--repair") { Description = "Mark corrupt data so that the next backup copies it again" };
+    private readonly Option<bool> _repair = new("--repair")
+    {
+        Description = "Mark corrupt data in the backup, so that the next backup copies that data again",
+    };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report what would change without changing anything" };
-    private readonly Option<bool> _mergeTimelines = new("--merge-timelines") { Description = "Apply --keep to all snapshots together, instead of separately to those of each cloned, restored or moved copy of the store" };
+    private readonly Option<bool> _mergeTimelines = new("--merge-timelines")
+    {
+        Description = "Apply --keep to all snapshots together. "
+            + "By default, the snapshots of each cloned, restored or moved copy of the store are counted separately",
+    };
     private readonly Option<string?> _snapshot = new("--snapshot") { Description = "Snapshot name, name prefix or point in time (default: the latest)", HelpName = "NAME" };
     private readonly Option<string?> _bucket = new("--bucket") { Description = "Restore only this bucket, into a running server", HelpName = "BUCKET" };
     private readonly Option<string?> _prefix = new("--prefix") { Description = "Restore only keys with this prefix", HelpName = "PREFIX" };
@@ -69,7 +76,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
             (arguments, parsed, token) => BackupCommand.VerifyAsync(arguments, parsed.GetValue(_repair), cli.Output, cli.Errors, token)));
         command.Subcommands.Add(WithTarget(
             "prune",
-            "Remove old snapshots and the data that only they use.",
+            "Remove old snapshots and any data that no remaining snapshot uses.",
             isOptional: false,
             [_keep, _dryRun, _mergeTimelines, _endpoint, _region, _managedIdentity],
             (arguments, parsed, token) => BackupCommand.PruneAsync(arguments, parsed.GetValue(_mergeTimelines), parsed.GetValue(_dryRun), cli.Output, token)));

@@ -23,7 +23,8 @@ internal sealed class CheckOptions
 
     private readonly Option<bool> _repair = new("--repair")
     {
-        Description = "Correct each bucket's object count and size, and recreate missing links from stored data to its object; never deletes data",
+        Description = "Correct each bucket's object count and size, and recreate missing records that link stored data to its object. "
+            + "Never deletes data",
     };
 
     private readonly Option<bool> _deep = new("--deep") { Description = "Read all object data (default: only the header and the first and last bytes of each object or part)" };
@@ -32,7 +33,7 @@ internal sealed class CheckOptions
 
     private readonly Option<bool> _checksums = new("--checksums")
     {
-        Description = "Also verify each object's MD5 and S3 checksum, to detect data that was swapped with another object's",
+        Description = "Also verify each object's MD5 and S3 checksum, to detect objects whose data has been swapped",
     };
 
     public IEnumerable<Option> FsckOptions => [.. _common.All, _repair, _deep, _json];

@@ -21,9 +21,13 @@ internal sealed class ClusterCommands(CommandBuilder cli)
     public Command Create() => new("cluster", "Manage cluster nodes.")
     {
         new ClusterStatusCommand(cli).Create(),
-        Request("add", "Add a node. Start it after this command.", [_address], AddAsync),
+        Request("add", "Add a node. Run this command before you start the new node.", [_address], AddAsync),
         Request("remove", "Remove a node once its object data is replicated to the remaining nodes.", [_node, _force], RemoveAsync),
-        Request("replace", "Remove a node and add its replacement. Start the new node after this command.", [_node, _address, _force], ReplaceAsync),
+        Request(
+            "replace",
+            "Remove a node and add its replacement. Run this command before you start the new node.",
+            [_node, _address, _force],
+            ReplaceAsync),
         cli.CreateConfigured(
             "recover",
             "Turn this node into a single-node cluster after a permanent loss of quorum (offline). The other nodes must rejoin with an empty cluster.data_dir.",
@@ -58,7 +62,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 
         return await cli.PrintAsync(
             "This node will restart as a single-node cluster with its current data. Keep the object data of the other nodes, because this node may not hold all of it. "
-            + "Empty only their cluster.data_dir, and add them: bleepstore cluster add ADDRESS");
+            + "On each of those nodes, empty only cluster.data_dir. Then add each node: bleepstore cluster add ADDRESS");
     }
 
     private async Task<string> AddAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)

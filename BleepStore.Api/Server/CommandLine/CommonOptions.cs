@@ -20,7 +20,8 @@ internal sealed class CommonOptions
 
     private readonly Argument<string[]> _folders = new("DIR")
     {
-        Description = "One directory is the same as --data. Several are the disks for object data (setting: storage.disks)",
+        Description = "Data directory, as with --data. "
+            + "If you give several directories, each is used as a disk for object data instead (setting: storage.disks)",
         Arity = ArgumentArity.ZeroOrMore,
     };
 

@@ -29,13 +29,22 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     public Command Create() => new("disk", "Manage the disks that store object data.")
     {
-        cli.CreateAdmin("list", "Show the disks, the repair queue and the failures that the store survives.", [_json, _check], ListAsync),
-        cli.CreateAdmin("add", "Add a disk to the server that is called.", [_path, _json], AddAsync),
+        cli.CreateAdmin("list", "Show the disks, the repair queue, and which failures the store can survive.", [_json, _check], ListAsync),
+        cli.CreateAdmin("add", "Add a disk to the server that this command connects to.", [_path, _json], AddAsync),
         cli.CreateAdmin("drain", "Move all data off a disk, so that it can be removed.", [_disk, _cancel, _wait, _timeout, _json], DrainAsync),
-        cli.CreateAdmin("replace", "Use the new, empty drive at the path of an offline disk of the server that is called.", [_disk, _wait, _timeout, _json], (parsed, client, token)
-            => RebuildAsync("replace", disk => $"Disk {disk.Id} is now in use at {disk.Location}.", parsed, client, token)),
-        cli.CreateAdmin("fail", "Rebuild the data of an offline disk on other disks now, without waiting for storage.disk_timeout.", [_disk, _wait, _timeout, _json], (parsed, client, token)
-            => RebuildAsync("fail", disk => $"Disk {disk.Id} ({disk.Location}) is {disk.State}.", parsed, client, token)),
+        cli.CreateAdmin(
+            "replace",
+            "Replace an offline disk with a new, empty drive that is mounted at the same path. "
+                + "The disk must belong to the server that this command connects to.",
+            [_disk, _wait, _timeout, _json],
+            (parsed, client, token)
+                => RebuildAsync("replace", disk => $"Disk {disk.Id} is now in use at {disk.Location}.", parsed, client, token)),
+        cli.CreateAdmin(
+            "fail",
+            "Treat an offline disk as failed without waiting for storage.disk_timeout, and rebuild its data on the other disks.",
+            [_disk, _wait, _timeout, _json],
+            (parsed, client, token)
+                => RebuildAsync("fail", disk => $"Disk {disk.Id} ({disk.Location}) is {disk.State}.", parsed, client, token)),
         new RestoreMetadataCommand(cli).Create(),
     };
 
@@ -163,7 +172,9 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 : new StartException(ExitCodes.Failure, $"The work did not finish within {Durations.Format(timeout)}. The server continues in the background.", e);
         }
 
-        throw new StartException(ExitCodes.DamageFound, "The remaining blobs have too few intact shards to be rebuilt. Delete or upload the affected objects again.");
+        throw new StartException(
+            ExitCodes.DamageFound,
+            "The remaining blobs have too few intact shards to be rebuilt. Delete the affected objects, or upload them again.");
     }
 }
 

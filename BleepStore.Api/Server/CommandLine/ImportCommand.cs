@@ -19,7 +19,10 @@ internal sealed class ImportCommand(CommandBuilder cli)
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Argument<string?> _source = new("SOURCE") { Description = "s3://BUCKET or s3://BUCKET/PREFIX", Arity = ArgumentArity.ZeroOrOne };
-    private readonly Option<bool> _all = new("--all") { Description = "Import every bucket of the source instead of SOURCE" };
+    private readonly Option<bool> _all = new("--all")
+    {
+        Description = "Import every bucket on the source server. Omit SOURCE if you use this option",
+    };
     private readonly Option<string?> _to = new("--to") { Description = "Target bucket (default: the source bucket's name)", HelpName = "BUCKET" };
     private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Source server URL (default: from the AWS CLI configuration)", HelpName = "URL" };
     private readonly Option<string?> _region = new("--region") { Description = "Source region", HelpName = "REGION" };
@@ -28,7 +31,10 @@ internal sealed class ImportCommand(CommandBuilder cli)
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report what would be copied, and what cannot be preserved, without writing anything" };
     private readonly Option<bool> _verify = new("--verify") { Description = "Compare the data and properties on both sides instead of copying" };
     private readonly Option<bool> _delete = new("--delete") { Description = "Remove imported versions that were deleted at the source" };
-    private readonly Option<bool> _recopy = new("--recopy-deleted") { Description = "Copy versions again that were deleted locally after an earlier import" };
+    private readonly Option<bool> _recopy = new("--recopy-deleted")
+    {
+        Description = "Also copy versions that were imported earlier and then deleted from this store",
+    };
     private readonly Option<int?> _parallel = new("--parallel") { Description = "Number of keys to process at once (default: 32)", HelpName = "COUNT" };
 
     public Command Create() => cli.CreateConfigured(

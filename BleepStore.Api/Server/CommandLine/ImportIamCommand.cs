@@ -15,7 +15,10 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
     private readonly Argument<string> _archive = new("ARCHIVE") { Description = "ZIP file written by 'mc admin cluster iam export'" };
     private readonly Option<string?> _rootUser = new("--root-user") { Description = "Name of MinIO's root user (default: this server's root access key)", HelpName = "NAME" };
     private readonly Option<string?> _account = new("--account") { Description = "Account ID or number (default: the root account)", HelpName = "ID" };
-    private readonly Option<bool> _delete = new("--delete") { Description = "Delete previously imported identities and keys that the archive no longer has" };
+    private readonly Option<bool> _delete = new("--delete")
+    {
+        Description = "Delete previously imported identities and keys if they are no longer in the archive",
+    };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report what would change without changing anything" };
 
     /// <summary>Adds this command to the <c>import</c> command and returns that command.</summary>

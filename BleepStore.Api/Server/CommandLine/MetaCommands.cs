@@ -14,7 +14,10 @@ namespace BleepStore.Api.Server.CommandLine;
 internal sealed class MetaCommands(CommandBuilder cli)
 {
     private readonly Argument<string> _file = new("FILE") { Description = "The file to write" };
-    private readonly Option<bool> _credentials = new("--include-credentials") { Description = "Include, in plain text, the secret access keys and the root key that encrypts stored secrets" };
+    private readonly Option<bool> _credentials = new("--include-credentials")
+    {
+        Description = "Include the secret access keys and the root key (which encrypts stored secrets) in plain text",
+    };
     private readonly Option<string?> _tables = new("--tables") { Description = $"Comma-separated tables to export: {string.Join(", ", MetadataExport.Sections)} (default: all)", HelpName = "NAMES" };
 
     public Command Create() => new("meta", "Move metadata between database engines. Object data is not copied.")

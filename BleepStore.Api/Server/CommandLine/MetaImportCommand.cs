@@ -21,7 +21,11 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
     private readonly Argument<string> _file = new("FILE") { Description = "The export to read" };
     private readonly Option<bool> _merge = new("--merge") { Description = "Add missing entries and keep existing ones (default)" };
-    private readonly Option<bool> _replace = new("--replace") { Description = "Also update existing entries, and remove those deleted from the exported store; never weakens an object lock or replaces a newer object" };
+    private readonly Option<bool> _replace = new("--replace")
+    {
+        Description = "Also update existing entries, and remove entries that were deleted from the source store. "
+            + "Never weakens an object lock or replaces a newer object",
+    };
     private readonly Option<bool> _skipMissing = new("--skip-missing") { Description = "If an object's data is missing, skip the object instead of failing" };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Validate the export and report the changes without making them" };
 
@@ -117,7 +121,9 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         await cli.Output.WriteLineAsync($"import: {summary}");
         if (export.StoreId is not null)
         {
-            await cli.Output.WriteLineAsync("If this database replaces the source, run 'bleepstore storage claim --offline' so that it can free storage. Do not claim during a rehearsal.");
+            await cli.Output.WriteLineAsync(
+                "If this database replaces the source, run 'bleepstore storage claim --offline' so that deleting objects frees space. "
+                + "Do not run that command if you are only rehearsing the migration.");
         }
 
         return ExitCodes.Success;

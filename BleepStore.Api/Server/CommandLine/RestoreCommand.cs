@@ -94,7 +94,8 @@ internal static class RestoreCommand
             ExitCodes.StoreUnavailable,
             $"The snapshot needs the root key {needed}, but {found}. Copy the key file to {options.RootKeyPath} or set {RootKeyFile.EnvironmentVariable}. "
             + "Only backups made with --with-root-key include the key. "
-            + "To derive the key of a cluster, restore with a cluster configuration that has the original cluster.secret.");
+            + "If the backup is from a cluster that derived its key from cluster.secret, "
+            + "restore with a cluster configuration that has the original cluster.secret.");
     }
 
     // A backup that ran without access to the root key has no key ID in its manifest. Read the ID from an encrypted secret instead. Secrets are the first

@@ -38,12 +38,16 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         catch (StartException e)
         {
             throw new StartException(
-                e.ExitCode, $"The metadata of {DiskTable.Time(info.Time)} was restored. {e.Message} Fix the cause, and run 'bleepstore storage claim --offline'.", e);
+                e.ExitCode,
+                $"The metadata was restored as of {DiskTable.Time(info.Time)}. {e.Message} "
+                    + "Fix the cause, and run 'bleepstore storage claim --offline'.",
+                e);
         }
 
         if (!info.Files.ContainsKey(StagedSnapshot.KeyFile))
         {
-            Warn($"The snapshot has no root key file. Set {RootKeyFile.EnvironmentVariable} to the key with the ID {info.RootKeyId}, as before.");
+            Warn("The snapshot has no root key file. "
+                + $"Set {RootKeyFile.EnvironmentVariable} to the key that the server used before (ID {info.RootKeyId}).");
         }
 
         var result = new RestoredMetadata(options.Metadata.Location, directory, info.Time, info.RootKeyId);

@@ -21,7 +21,7 @@ internal sealed class ServeOptions
 
     private readonly Option<string?> _readyFile = new("--ready-file")
     {
-        Description = "Write the bound URLs to this JSON file once the server is ready",
+        Description = "Once the server is ready, write the URLs that it listens on to this JSON file",
         HelpName = "FILE",
     };
 

@@ -10,13 +10,23 @@ namespace BleepStore.Api.Server.CommandLine;
 internal sealed class StorageCommands(CommandBuilder cli)
 {
     private readonly Option<bool> _offline = new("--offline") { Description = "Open the store directly; the server must be stopped" };
-    private readonly Option<bool> _force = new("--force") { Description = "With --offline, claim the storage even if its store.json file is missing; this does not recover lost objects" };
-    private readonly Option<bool> _foreign = new("--include-foreign") { Description = "Also delete orphans that this store has no record of writing; another copy of the metadata may still reference them" };
+    private readonly Option<bool> _force = new("--force")
+    {
+        Description = "With --offline, claim the storage even if its identity file (store.json) is missing. "
+            + "This does not recover lost objects",
+    };
+    private readonly Option<bool> _foreign = new("--include-foreign")
+    {
+        Description = "Also delete orphans of unknown origin. "
+            + "Another copy of the metadata database may have written them and may still need them",
+    };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "List the blobs without deleting them" };
 
     public IEnumerable<Command> All =>
     [
-        new Command("storage", "Show or change which metadata database owns the object data. Only the owner may delete that data.")
+        new Command(
+            "storage",
+            "Show or change which metadata database owns the object data. A server may delete object data only if it uses that database.")
         {
             cli.CreateAdmin("status", "Show whether a running server's metadata matches its storage. Exits 1 if it does not.", [], PrintStatusAsync),
             cli.CreateConfigured("claim", "Make this metadata database the owner of the storage, so that deleting objects frees space again.", [_offline, _force, cli.AdminUrl], ClaimAsync),

@@ -341,7 +341,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         [LoggerMessage(
             1306,
             LogLevel.Warning,
-            "Only one of metadata.engine and storage.backend is set to memory. Objects will be lost on exit, and what remains in the persistent one will not be cleaned up")]
+            "Only one of metadata.engine and storage.backend is set to memory. "
+                + "Objects will be lost on exit, and the metadata or object data that was persisted will not be cleaned up")]
         public static partial void MixedDurability(ILogger logger);
 
         [LoggerMessage(

@@ -123,7 +123,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"The store's existing objects are in none of the listed disks. Add their directory{(StorageRoot.IsThere(single) ? $", {single}," : "")} to the list. "
+                $"None of the listed disks holds the store's existing objects. "
+                + $"Add their directory{(StorageRoot.IsThere(single) ? $", {single}," : "")} to the list. "
                 + "To stop using that directory, run 'bleepstore disk drain' on it once the server is running. Nothing was changed.");
         }
 

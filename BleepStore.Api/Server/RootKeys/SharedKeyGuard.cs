@@ -47,7 +47,8 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
         if (!force && await metadata.FindPropertyAsync(LocationProperty, cancellationToken) == MultipleLocations)
         {
             throw new RootKeyException(
-                "The root key was not rotated: other servers have used this store and could not start with their copy of the old key. "
+                "The root key was not rotated: other servers have used this store, "
+                + "and after a rotation they would fail to start with the old key. "
                 + "Run 'bleepstore key rotate --force', and then copy the new key file to them.");
         }
     }
