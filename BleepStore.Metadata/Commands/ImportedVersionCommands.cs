@@ -96,7 +96,7 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
 
         if (Version.UploadId is not { } uploadId)
         {
-            return Version.IsDeleteMarker ? WriteStatus.Done : transaction.GetRoom(bucket).Plus(replaced).Decide(1, Version.Size);
+            return Version.IsDeleteMarker ? WriteStatus.Done : transaction.GetRemainingQuota(bucket).Plus(replaced).Decide(1, Version.Size);
         }
 
         // A multipart version needs no quota check here, because its parts were checked when they were stored.

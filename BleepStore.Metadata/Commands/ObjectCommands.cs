@@ -87,7 +87,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
         var decision = Condition.Decide(before);
         if (decision == WriteStatus.Done && !PrecedesQuota)
         {
-            decision = transaction.GetRoom(bucket, Object.Key, before).Decide(1, Object.Size);
+            decision = transaction.GetRemainingQuota(bucket, Object.Key, before).Decide(1, Object.Size);
         }
 
         if (decision != WriteStatus.Done)

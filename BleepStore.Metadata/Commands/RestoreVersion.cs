@@ -99,7 +99,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
     private WriteStatus DecideQuota(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord? current)
         => IsQuotaChecked || Mode == RestoreMode.Repair || Version.IsDeleteMarker || Version.UploadId is not null
             ? WriteStatus.Done
-            : (Mode == RestoreMode.Original ? transaction.GetRoom(bucket) : transaction.GetRoom(bucket, Version.Key, current)).Decide(1, Version.Size);
+            : (Mode == RestoreMode.Original ? transaction.GetRemainingQuota(bucket) : transaction.GetRemainingQuota(bucket, Version.Key, current)).Decide(1, Version.Size);
 
     private bool TryCompleteUpload(IMetadataTransaction transaction, string uploadId)
     {

@@ -31,7 +31,7 @@ public sealed record CreateUpload : MetadataCommand<WriteOutcome>
         }
 
         var added = transaction.FindUpload(Upload.BucketId, Upload.Key, Upload.UploadId) is null ? 1 : 0;
-        if (transaction.GetRoom(bucket).Decide(added, bytes: 0) is not WriteStatus.Done and var rejection)
+        if (transaction.GetRemainingQuota(bucket).Decide(added, bytes: 0) is not WriteStatus.Done and var rejection)
         {
             return new WriteOutcome(rejection);
         }
@@ -88,7 +88,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
 
         var before = transaction.FindPart(Part.UploadId, Part.PartNumber);
         var addedBytes = Part.Size - (before?.Size ?? 0);
-        if (transaction.GetRoom(bucket).Decide(objects: 0, addedBytes) is not WriteStatus.Done and var rejection)
+        if (transaction.GetRemainingQuota(bucket).Decide(objects: 0, addedBytes) is not WriteStatus.Done and var rejection)
         {
             return new WriteOutcome(rejection);
         }

@@ -6,22 +6,22 @@ namespace BleepStore.Metadata.Commands;
 internal static class UsageSteps
 {
     /// <summary>Returns the bucket's remaining quota. Reads nothing if the bucket has no quota.</summary>
-    public static QuotaRoom GetRoom(this IMetadataTransaction transaction, BucketRecord bucket)
-        => BucketQuota.Of(bucket) is { IsUnlimited: false } quota ? QuotaRoom.Of(quota, transaction.GetUsage(bucket.BucketId)) : QuotaRoom.Unlimited;
+    public static RemainingQuota GetRemainingQuota(this IMetadataTransaction transaction, BucketRecord bucket)
+        => BucketQuota.Of(bucket) is { IsUnlimited: false } quota ? RemainingQuota.Of(quota, transaction.GetUsage(bucket.BucketId)) : RemainingQuota.Unlimited;
 
     /// <summary>
     /// Returns the quota available to a new current object: the bucket's remaining quota, plus the quota freed if the object replaces a
     /// null version.
     /// </summary>
-    public static QuotaRoom GetRoom(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? current)
+    public static RemainingQuota GetRemainingQuota(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? current)
     {
-        var room = transaction.GetRoom(bucket);
-        if (room == QuotaRoom.Unlimited || bucket.Versioning == VersioningState.Enabled)
+        var remaining = transaction.GetRemainingQuota(bucket);
+        if (remaining == RemainingQuota.Unlimited || bucket.Versioning == VersioningState.Enabled)
         {
-            return room;
+            return remaining;
         }
 
-        return room.Plus(current is { IsNull: true } || bucket.Versioning == VersioningState.Unversioned
+        return remaining.Plus(current is { IsNull: true } || bucket.Versioning == VersioningState.Unversioned
             ? current
             : transaction.FindVersion(bucket.BucketId, key, ObjectRecord.NullVersion));
     }

@@ -97,7 +97,7 @@ internal sealed class PoolLayout
         var keepers = new DiskId[slots.Length];
         for (var i = 0; i < slots.Length && chosen.Count < code.Width; i++)
         {
-            if (slots[i].IsConfirmed && _members.GetValueOrDefault(slots[i].Disk) is { Entry.State: DiskState.Active } member && HasRoom(code, chosen, member))
+            if (slots[i].IsConfirmed && _members.GetValueOrDefault(slots[i].Disk) is { Entry.State: DiskState.Active } member && IsWithinDomainLimits(code, chosen, member))
             {
                 chosen.Add(member);
                 keepers[i] = slots[i].Disk;
@@ -138,7 +138,7 @@ internal sealed class PoolLayout
         {
             for (var isFilled = slot < keepers.Length && !keepers[slot].IsNone; !isFilled && next < order.Length && double.IsFinite(keys[next]); next++)
             {
-                if (excluded?.Contains(order[next].Entry.Id) != true && HasRoom(code, chosen, order[next]))
+                if (excluded?.Contains(order[next].Entry.Id) != true && IsWithinDomainLimits(code, chosen, order[next]))
                 {
                     chosen.Add(order[next]);
                     (targets[slot], isFilled) = (order[next].Disk, true);
@@ -182,7 +182,7 @@ internal sealed class PoolLayout
         }
     }
 
-    private bool HasRoom(ErasureCode code, List<Member> chosen, Member member)
+    private bool IsWithinDomainLimits(ErasureCode code, List<Member> chosen, Member member)
     {
         var (inDomain, inZone) = (0, 0);
         foreach (var other in chosen)

@@ -105,7 +105,7 @@ internal sealed class FaultFixture : IAsyncDisposable
     }
 
     /// <summary>PUTs until it is acknowledged: for room that the background wins back.</summary>
-    public async Task PutWhenThereIsRoomAsync(string key, int length, CancellationToken cancellationToken)
+    public async Task PutWhenSpaceIsFreeAsync(string key, int length, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(TestTimeout.Limit);

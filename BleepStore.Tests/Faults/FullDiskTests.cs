@@ -41,7 +41,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         }
 
         await bed.DeleteAsync("large-000", Token);
-        await bed.PutWhenThereIsRoomAsync("again", minFreeMiB == 0 ? MiB : 1, Token);
+        await bed.PutWhenSpaceIsFreeAsync("again", minFreeMiB == 0 ? MiB : 1, Token);
         await bed.VerifyAsync(Token);
         bed.Server.HasExited.ShouldBeFalse();
         await bed.AuditAsync(Token);
@@ -73,7 +73,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
             await bed.DeleteAsync(key, Token);
         }
 
-        await bed.PutWhenThereIsRoomAsync("again", MiB, Token);
+        await bed.PutWhenSpaceIsFreeAsync("again", MiB, Token);
         await bed.AuditAsync(Token);
     }
 
@@ -104,7 +104,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         // What the reserve gave up was taken from outside: only when there is room again for it, bytes are added.
         (await bed.TryPutAsync("too-early", 0, Token)).ShouldBeFalse();
         File.Delete(Path.Combine(disk.Path, "filler"));
-        await bed.PutWhenThereIsRoomAsync("again", MiB, Token);
+        await bed.PutWhenSpaceIsFreeAsync("again", MiB, Token);
         await bed.VerifyAsync(Token);
         await bed.AuditAsync(Token);
     }

@@ -80,8 +80,8 @@ internal sealed class CopyObject(
         var decryption = await encryptions.ForSourceAsync(request, source, cancellationToken);
         var encryption = await encryptions.ForCopyAsync(request, source, cancellationToken);
         var condition = WriteConditions.Read(request);
-        var room = await quotas.GetObjectRoomAsync(request, cancellationToken);
-        if (await RetryIdentities.CheckWriteAsync(metadata, request, condition, room.Decide(1, source.Size), time, cancellationToken) is { } failed)
+        var remaining = await quotas.GetRemainingForObjectAsync(request, cancellationToken);
+        if (await RetryIdentities.CheckWriteAsync(metadata, request, condition, remaining.Decide(1, source.Size), time, cancellationToken) is { } failed)
         {
             return failed;
         }

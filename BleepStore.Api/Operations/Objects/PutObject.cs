@@ -58,8 +58,8 @@ internal sealed class PutObject(
             Acl = await acls.ForNewObjectAsync(request, cancellationToken),
         };
         var encryption = await encryptions.ForWriteAsync(request, cancellationToken);
-        var room = await quotas.GetObjectRoomAsync(request, cancellationToken);
-        using var body = request.OpenBody(LimitUnknownLength(requirements, room, request) with { RequiresChecksum = LockHeaders.ArePresent(request) });
+        var remaining = await quotas.GetRemainingForObjectAsync(request, cancellationToken);
+        using var body = request.OpenBody(LimitUnknownLength(requirements, remaining, request) with { RequiresChecksum = LockHeaders.ArePresent(request) });
         if (condition != Commands.WriteCondition.None)
         {
             // The write queue can acknowledge a write before committing it. Wait for those commits, because the condition may depend on
@@ -67,7 +67,7 @@ internal sealed class PutObject(
             await writes.WaitForPendingAsync(cancellationToken);
         }
 
-        if (await RetryIdentities.CheckWriteAsync(metadata, request, condition, room.Decide(1, body.DeclaredLength ?? 0), time, cancellationToken) is { } rejection)
+        if (await RetryIdentities.CheckWriteAsync(metadata, request, condition, remaining.Decide(1, body.DeclaredLength ?? 0), time, cancellationToken) is { } rejection)
         {
             return rejection;
         }
@@ -110,8 +110,8 @@ internal sealed class PutObject(
     }
 
     // A form upload declares no length, so its quota cannot be checked in advance. Limit the body to the remaining quota instead.
-    private static BodyRequirements LimitUnknownLength(BodyRequirements requirements, Commands.QuotaRoom room, S3Request request)
-        => requirements.LengthOptional && room.Bytes < requirements.MaxLengthBytes
-            ? requirements with { MaxLengthBytes = room.Bytes, TooLarge = S3Errors.QuotaExceeded.With("BucketName", request.Bucket.Name) }
+    private static BodyRequirements LimitUnknownLength(BodyRequirements requirements, Commands.RemainingQuota remaining, S3Request request)
+        => requirements.LengthOptional && remaining.Bytes < requirements.MaxLengthBytes
+            ? requirements with { MaxLengthBytes = remaining.Bytes, TooLarge = S3Errors.QuotaExceeded.With("BucketName", request.Bucket.Name) }
             : requirements;
 }

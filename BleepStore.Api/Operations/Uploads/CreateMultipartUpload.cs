@@ -54,7 +54,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard 
 
         var type = algorithm is { } named ? ChecksumAlgorithms.ResolveMultipartType(named, typeHeader) : (ChecksumType?)null;
         var encryption = await encryptions.ForWriteAsync(request, cancellationToken);
-        if (OutcomeErrors.Map((await quotas.GetRoomAsync(request.Bucket, cancellationToken)).Decide(1, bytes: 0), request.Bucket.Name) is { } exceeded)
+        if (OutcomeErrors.Map((await quotas.GetRemainingAsync(request.Bucket, cancellationToken)).Decide(1, bytes: 0), request.Bucket.Name) is { } exceeded)
         {
             return exceeded;
         }

@@ -6,17 +6,17 @@ namespace BleepStore.Metadata.Commands;
 /// The number of objects and bytes that one write may add to a bucket. This allowance is the remaining quota, plus the quota freed by any
 /// data that the write replaces. A write that does not increase usage therefore succeeds even in a bucket that is over its quota.
 /// </summary>
-internal readonly record struct QuotaRoom(long Objects, long Bytes)
+internal readonly record struct RemainingQuota(long Objects, long Bytes)
 {
-    public static readonly QuotaRoom Unlimited = new(long.MaxValue, long.MaxValue);
+    public static readonly RemainingQuota Unlimited = new(long.MaxValue, long.MaxValue);
 
-    public static QuotaRoom Of(BucketQuota quota, BucketUsage usage) => new(Remaining(quota.MaxObjects, usage.Objects), Remaining(quota.MaxBytes, usage.Bytes));
+    public static RemainingQuota Of(BucketQuota quota, BucketUsage usage) => new(Remaining(quota.MaxObjects, usage.Objects), Remaining(quota.MaxBytes, usage.Bytes));
 
     /// <summary>Increases the allowance by the usage that the write frees.</summary>
-    public QuotaRoom Plus(long objects, long bytes) => new(Math.Min(Objects, long.MaxValue - objects) + objects, Math.Min(Bytes, long.MaxValue - bytes) + bytes);
+    public RemainingQuota Plus(long objects, long bytes) => new(Math.Min(Objects, long.MaxValue - objects) + objects, Math.Min(Bytes, long.MaxValue - bytes) + bytes);
 
     /// <summary>Increases the allowance by the usage of the version that the write discards, if any.</summary>
-    public QuotaRoom Plus(ObjectRecord? discarded) => discarded is { IsDeleteMarker: false } ? Plus(1, discarded.Size) : this;
+    public RemainingQuota Plus(ObjectRecord? discarded) => discarded is { IsDeleteMarker: false } ? Plus(1, discarded.Size) : this;
 
     /// <summary>Returns <see cref="WriteStatus.Done"/> if the write fits.</summary>
     public WriteStatus Decide(long objects, long bytes)
