@@ -9,7 +9,7 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
 
     public PoolObjectStorage Pool { get; } = pool;
 
-    public ShardInventory Inventory { get; } = new(disks, pool);
+    public ShardInventory Inventory { get; } = new(disks.Self.Id, pool);
 
     public RepairCounter Repairs => _disks.Repairs;
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using Microsoft.Extensions.Logging;
@@ -6,60 +5,121 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Disks;
 
 /// <summary>
-/// Compares each local disk's listing with the metadata when the node starts or the disk returns, and queues a repair for every absent shard.
-/// A disk that was restored from a snapshot lacks shards that it once confirmed, and the repair queue has no record of those.
+/// Finds the shards that a local disk lost while it was offline. The repair queue has no record of those. The search reads the metadata of all blobs, so
+/// it needs evidence: the disk's <see cref="DiskGeneration"/> is lower than the recorded one, or the disk lacks a shard of a small sample of blobs.
 /// </summary>
-internal sealed partial class ShardInventory(IDiskSet disks, PoolObjectStorage pool)
+/// <param name="node">The ID of this node.</param>
+internal sealed partial class ShardInventory(string node, PoolObjectStorage pool)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    private readonly ConcurrentDictionary<DiskId, bool> _checked = new();
+    private readonly IDiskSet _disks = pool.Context.DiskSet;
+    private readonly IPoolCatalog _catalog = pool.Context.Catalog;
+    private Dictionary<DiskId, long> _lastRecorded = [];
+
+    /// <summary>The number of blobs in the sample, which detects a disk whose shard directories were emptied.</summary>
+    public int SampleSize { get; init; } = 256;
 
     /// <summary>True while an online disk has not been checked.</summary>
     public bool IsPending => FindPending().Count > 0;
 
     /// <summary>Runs until canceled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        for (var hasWarned = false; ; await Task.Delay(PollInterval, pool.Context.Time, cancellationToken))
-        {
-            try
-            {
-                await CheckAsync(cancellationToken);
-                hasWarned = false;
-            }
-            catch (IOException e)
-            {
-                Log.Failed(pool.Context.Logger, hasWarned ? LogLevel.Debug : LogLevel.Warning, e.Message);
-                hasWarned = true;
-                await Task.Delay(RetryDelay, pool.Context.Time, cancellationToken);
-            }
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
+        RepeatAsync("search for missing shards", CheckAsync, RetryDelay, cancellationToken),
+        RepeatAsync("record the generations of the disks", RecordGenerationsAsync, TimeSpan.Zero, cancellationToken));
 
-    /// <summary>Checks the disks that are pending.</summary>
+    /// <summary>Checks the disks that have come online, and queues a repair for every absent shard that it finds.</summary>
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
-        foreach (var disk in disks.Disks.OfType<ILocalDisk>().Where(static disk => !disk.Status.IsOnline))
-        {
-            _checked.TryRemove(disk.Id, out _);
-        }
-
         if (FindPending() is not { Count: > 0 } pending)
         {
             return;
         }
 
-        var listings = new Dictionary<DiskId, (IDisk Disk, BlobIdSet Shards)>();
+        var found = pending.ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);
+        var recorded = await _catalog.ReadGenerationsAsync(cancellationToken);
+        var (sample, _) = await _catalog.ListBlobsAsync(after: null, SampleSize, cancellationToken);
+        var suspects = new List<ILocalDisk>();
         foreach (var disk in pending)
         {
-            listings[disk.Id] = (disk, await ListAsync(disk, cancellationToken));
+            if (found[disk.Id] < recorded.GetValueOrDefault(disk.Id))
+            {
+                Log.Searching(pool.Context.Logger, disk.Status.Path, "has lost shards or was restored from a snapshot");
+                suspects.Add(disk);
+            }
+            else if (await LacksShardAsync(disk, sample, cancellationToken))
+            {
+                // Repair may refill the sample before the search has finished. The higher generation makes the search start again after a crash.
+                recorded[disk.Id] = found[disk.Id] + 1;
+                await _catalog.RecordGenerationsAsync(node, recorded, cancellationToken);
+                Log.Searching(pool.Context.Logger, disk.Status.Path, "has lost shards");
+                suspects.Add(disk);
+            }
         }
 
-        // Blobs of the local backend are skipped. The pool finds their replicas when it converts these blobs.
-        var unlisted = pool.Context.ListBlobsAsync(cancellationToken).Where(static blob => blob.Backend == Placement.BackendName)
-            .SelectMany(static blob => Placement.Parse(blob.Id, blob.Locator).ListShards(blob.Id, blob.Length))
+        await (suspects.Count > 0 ? SearchAsync(suspects, cancellationToken) : Task.CompletedTask);
+        await pool.RefreshStatusAsync(cancellationToken);
+        pending.ForEach(disk => disk.MarkChecked(found[disk.Id], recorded.GetValueOrDefault(disk.Id)));
+    }
+
+    /// <summary>Records the generations of all nodes' disks. Peers do this too, because a node can receive shards while it cannot commit metadata.</summary>
+    public async Task RecordGenerationsAsync(CancellationToken cancellationToken)
+    {
+        var current = _disks.Disks.ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);
+        if (current.Any(disk => disk.Value > _lastRecorded.GetValueOrDefault(disk.Key)))
+        {
+            await _catalog.RecordGenerationsAsync(node, current, cancellationToken);
+            _lastRecorded = current;
+        }
+    }
+
+    // Blobs of the local backend are skipped. The pool finds their replicas when it converts these blobs.
+    private static IEnumerable<(DiskId Disk, Shard Shard)> ListConfirmedShards(StoredBlob blob)
+    {
+        var placement = blob.Backend == Placement.BackendName ? Placement.Parse(blob.Id, blob.Locator) : new Placement(1, []);
+        return placement.Slots.Index().Where(static slot => slot.Item.IsConfirmed).Select(slot => (slot.Item.Disk, placement.ShardAt(slot.Index, blob.Id, blob.Length)));
+    }
+
+    private async Task<bool> LacksShardAsync(ILocalDisk disk, IEnumerable<StoredBlob> sample, CancellationToken cancellationToken)
+    {
+        foreach (var (_, shard) in sample.SelectMany(ListConfirmedShards).Where(place => place.Disk == disk.Id))
+        {
+            try
+            {
+                await using var content = await disk.OpenAsync(shard, 0, 0, cancellationToken);
+                if (content is not null)
+                {
+                    continue;
+                }
+            }
+            catch (BlobCorruptException)
+            {
+                // A truncated shard is lost too.
+            }
+
+            // The blob may have been moved or deleted since it was listed.
+            if (await pool.Damage.RecordAsync(disk.Id, shard, cancellationToken))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private async Task SearchAsync(List<ILocalDisk> disks, CancellationToken cancellationToken)
+    {
+        var listings = disks.ToDictionary(static disk => disk.Id, static disk => (Disk: disk, Shards: new BlobIdSet()));
+        foreach (var (disk, shards) in listings.Values)
+        {
+            await foreach (var shard in disk.ListAsync(cancellationToken))
+            {
+                shards.Add(shard.Id);
+            }
+        }
+
+        var unlisted = pool.Context.ListBlobsAsync(cancellationToken).SelectMany(static blob => ListConfirmedShards(blob))
             .Where(place => listings.TryGetValue(place.Disk, out var listing) && !listing.Shards.Contains(place.Shard.Id));
         await Parallel.ForEachAsync(unlisted, BlobRepairer.Concurrency(cancellationToken), async (place, token) =>
         {
@@ -69,28 +129,35 @@ internal sealed partial class ShardInventory(IDiskSet disks, PoolObjectStorage p
                 await pool.Damage.RecordAsync(place.Disk, place.Shard, token);
             }
         });
-        await pool.RefreshStatusAsync(cancellationToken);
-        pending.ForEach(disk => _checked[disk.Id] = true);
     }
 
-    private static async Task<BlobIdSet> ListAsync(IDisk disk, CancellationToken cancellationToken)
+    private async Task RepeatAsync(string action, Func<CancellationToken, Task> task, TimeSpan retryDelay, CancellationToken cancellationToken)
     {
-        var shards = new BlobIdSet();
-        await foreach (var shard in disk.ListAsync(cancellationToken))
+        for (var hasWarned = false; ; await Task.Delay(PollInterval, pool.Context.Time, cancellationToken))
         {
-            shards.Add(shard.Id);
+            try
+            {
+                await task(cancellationToken);
+                hasWarned = false;
+            }
+            catch (IOException e)
+            {
+                Log.Failed(pool.Context.Logger, hasWarned ? LogLevel.Debug : LogLevel.Warning, action, e.Message);
+                hasWarned = true;
+                await Task.Delay(retryDelay, pool.Context.Time, cancellationToken);
+            }
         }
-
-        return shards;
     }
 
     // A single node skips the check. The check keeps the cluster status from wrongly reporting a peer as safe to stop, and a single node has no peers.
-    private List<ILocalDisk> FindPending()
-        => disks.Nodes.Length < 2 ? [] : [.. disks.Disks.OfType<ILocalDisk>().Where(disk => !_checked.ContainsKey(disk.Id) && disk.Status.IsOnline)];
+    private List<ILocalDisk> FindPending() => _disks.Nodes.Length < 2 ? [] : [.. _disks.Disks.OfType<ILocalDisk>().Where(static disk => !disk.IsChecked && disk.Status.IsOnline)];
 
     private static partial class Log
     {
-        [LoggerMessage(EventId = 4932, Message = "The search for missing shards failed and will be retried: {Reason}")]
-        public static partial void Failed(ILogger logger, LogLevel level, string reason);
+        [LoggerMessage(EventId = 4932, Message = "Failed to {Action}; retrying: {Reason}")]
+        public static partial void Failed(ILogger logger, LogLevel level, string action, string reason);
+
+        [LoggerMessage(4980, LogLevel.Warning, "Disk {Path} {Evidence}; searching the metadata of all blobs for missing shards")]
+        public static partial void Searching(ILogger logger, string path, string evidence);
     }
 }

@@ -12,6 +12,10 @@ internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounte
 
     public DiskStatus Status => disk.Status is var status && (status.Node, status.Zone) == (self.Id, self.Zone) ? status : status with { Node = self.Id, Zone = self.Zone };
 
+    public bool IsChecked => disk.IsChecked;
+
+    public void MarkChecked(long generation, long recorded) => disk.MarkChecked(generation, recorded);
+
     public ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
         => isRepair ? RepairAsync(shard, content, length, cancellationToken) : disk.WriteAsync(shard, content, length, isRepair: false, cancellationToken);
 

@@ -23,6 +23,9 @@ internal static class PoolRows
     public const string RepairPrefix = "pool/repair/";
     public const string ReleasePrefix = "pool/release/";
 
+    /// <summary>Each cluster node has one row with the generations of the disks, so that the nodes' updates do not conflict.</summary>
+    public const string GenerationsPrefix = "pool/generations/";
+
     public static string RepairName(UInt128 blobId) => string.Create(CultureInfo.InvariantCulture, $"{RepairPrefix}{blobId:x32}");
 
     public static string EncodeRepair(Segment segment) => string.Create(CultureInfo.InvariantCulture, $"{segment.Length} {segment.Locator}");
@@ -34,6 +37,12 @@ internal static class PoolRows
 
     public static PoolRelease DecodeRelease(string name, string value)
         => value.Split(' ') is [var length, var ticks] ? new PoolRelease(name, ParseNumber(length), new DateTimeOffset(ParseNumber(ticks), TimeSpan.Zero)) : throw Malformed(value);
+
+    public static string EncodeGenerations(IEnumerable<(uint Disk, long Generation)> generations)
+        => string.Join(' ', generations.Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Disk}={entry.Generation}")));
+
+    public static IEnumerable<(uint Disk, long Generation)> DecodeGenerations(string value)
+        => value.Split(' ').Select(entry => entry.Split('=') is [var disk, var generation] ? ((uint)ParseNumber(disk), ParseNumber(generation)) : throw Malformed(value));
 
     /// <summary>Returns the stored epoch, or 0 if there is none.</summary>
     public static long DecodeEpoch(string? value) => value is null ? 0 : ParseNumber(value);

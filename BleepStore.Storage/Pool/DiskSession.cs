@@ -27,6 +27,7 @@ internal sealed class DiskSession
     private DiskSession(StorageRoot root, WatchedFileSystem files, DiskHealth health, string device, DiskSpaceBudget space, LocalDiskSettings settings)
     {
         (Root, Files, Health, Device, Space, _settings) = (root, files, health, device, space, settings);
+        Generation = new DiskGeneration(root);
         Measure();
         TestWrite();
         Storage = new LocalObjectStorage(root, settings.CrashPoints, settings.Packs, settings.Time, MaxThreads);
@@ -44,6 +45,8 @@ internal sealed class DiskSession
     public LocalObjectStorage Storage { get; }
 
     public DiskSpaceBudget Space { get; }
+
+    public DiskGeneration Generation { get; }
 
     public string Device { get; }
 
@@ -135,6 +138,7 @@ internal sealed class DiskSession
         {
             Files.RequireMounted();
             Measure();
+            Generation.Advance(NextTemporaryPath);
             if (++_probes % ProbesPerWriteTest == 0 || Health.IsSuspect)
             {
                 TestWrite();

@@ -37,6 +37,9 @@ internal sealed record DiskStatus(string Node, string Path)
     /// </summary>
     public DiskId Replaces { get; init; }
 
+    /// <summary>The value of the disk's <see cref="DiskGeneration"/>. It stays 0 outside a cluster.</summary>
+    public long Generation { get; init; }
+
     public bool IsOnline => Problem is null;
 }
 
@@ -73,6 +76,14 @@ internal interface IDisk
 /// <summary>A disk of this node.</summary>
 internal interface ILocalDisk : IDisk
 {
+    /// <summary>True if the disk has been checked for lost shards since it last came online.</summary>
+    bool IsChecked { get; }
+
+    /// <summary>Sets <see cref="IsChecked"/>, unless the disk's generation has changed since the check began.</summary>
+    /// <param name="generation">The <see cref="DiskStatus.Generation"/> when the check began.</param>
+    /// <param name="recorded">The disk's generation in the metadata. All later generations exceed it.</param>
+    void MarkChecked(long generation, long recorded);
+
     /// <summary>
     /// Makes <see cref="IDisk.VerifyAsync"/> and repair writes of a shard wait until the result is disposed. Deletion does not wait. The holder can
     /// therefore check that a shard is surplus and delete it, without a repair relying on the shard in between.

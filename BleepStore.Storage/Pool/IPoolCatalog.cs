@@ -23,6 +23,12 @@ internal interface IPoolCatalog
     /// </summary>
     ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken);
 
+    /// <summary>Returns the highest <see cref="DiskGeneration"/> that any node has recorded for each disk.</summary>
+    ValueTask<Dictionary<DiskId, long>> ReadGenerationsAsync(CancellationToken cancellationToken);
+
+    /// <summary>Records the generations that a node has seen. A recorded generation never decreases.</summary>
+    ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken);
+
     ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken);
 
     /// <summary>Examines up to <paramref name="limit"/> owner rows and returns the blobs that are in use. The cursor is null after the last page.</summary>

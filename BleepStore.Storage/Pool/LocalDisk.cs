@@ -28,9 +28,12 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
                 AvailableBytes = problem is null ? session!.Space.AvailableBytes : 0,
                 HasLegacyBlobs = place.HasLegacyBlobs,
                 Replaces = replaces,
+                Generation = session?.Generation.Value ?? 0,
             };
         }
     }
+
+    public bool IsChecked => Session?.Generation.IsChecked == true;
 
     /// <summary>The directory in which the disk was last seen.</summary>
     public KnownDisk Known => _state.Place;
@@ -40,6 +43,14 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
 
     public void Attach(DiskIdentity identity, DiskSession session)
         => _state = new State(new KnownDisk(Id, session.Root.Path, identity.HasLegacyBlobs), identity.Replaces, session, Problem: null);
+
+    public void MarkChecked(long generation, long recorded)
+    {
+        if (Session?.Generation is { } current && current.Value == generation)
+        {
+            current.MarkChecked(recorded);
+        }
+    }
 
     /// <summary>Updates the reason why the disk is offline. Does nothing if the disk is online.</summary>
     public void Explain(string problem)
@@ -81,10 +92,12 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
 
         if (length <= settings.Packs.Threshold && await TryAppendAsync(session, shard, content, length.Value, isRepair, cancellationToken) is { } locator)
         {
+            session.Generation.OnWritten();
             return locator;
         }
 
         await new DiskFileWrite(session, shard, length, settings.CrashPoints).WriteAsync(content, isRepair, cancellationToken);
+        session.Generation.OnWritten();
         return "";
     }
 

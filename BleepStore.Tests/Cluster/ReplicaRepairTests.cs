@@ -109,6 +109,43 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
         (await CountIntactAsync(), replicas.Describe().IsRepairing, replicas.Repairs.Added).ShouldBe((3, false, 1));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task All_blobs_are_searched_after_a_restart_only_if_the_disk_was_rolled_back(bool isRolledBack)
+    {
+        await StartAsync();
+        await new ShardInventory("n2", _nodes[2].Pool).CheckAsync(Token);
+        await RecordOnPeerAsync(above: 0);
+        var (path, later) = (Path.Join(_nodes.DirectoryOf(2), DiskGeneration.FileName), new BlobId(0, 1, 2));
+        var snapshot = await File.ReadAllTextAsync(path, Token);
+        await PutAsync(later, length: 100);
+        await RecordOnPeerAsync(above: Convert.ToInt64(snapshot.Trim(), 16));
+
+        // The later blob is not in the sample.
+        await _nodes.StopAsync(2);
+        File.Delete(_nodes.FileOf(2, later));
+        await (isRolledBack ? File.WriteAllTextAsync(path, snapshot, Token) : Task.CompletedTask);
+
+        // The evidence outlasts a start that ends before the check.
+        await (await _nodes.StartAsync(2)).Local.ProbeAsync();
+        await _nodes.StopAsync(2);
+        var pool = (await _nodes.StartAsync(2)).Pool;
+        var inventory = new ShardInventory("n2", pool) { SampleSize = 1 };
+        await inventory.CheckAsync(Token);
+
+        (inventory.IsPending, pool.Status.Queued.Blobs).ShouldBe((false, isRolledBack ? 1 : 0));
+        await RecordOnPeerAsync(above: (await pool.Context.Catalog.ReadGenerationsAsync(Token))[_nodes[2].Local.Disks[0].Id]);
+
+        Task RecordOnPeerAsync(long above) => TestTimeout.UntilAsync(async () =>
+        {
+            await _nodes[2].Local.ProbeAsync();
+            await _nodes[0].Disks.OnAnnouncementAsync("n2");
+            await new ShardInventory("n0", _nodes[0].Pool).RecordGenerationsAsync(Token);
+            return (await _nodes[0].Pool.Context.Catalog.ReadGenerationsAsync(Token)).GetValueOrDefault(_nodes[2].Local.Disks[0].Id) > above;
+        });
+    }
+
     [Fact]
     public async Task A_node_with_the_only_intact_replica_leaves_after_the_others_are_repaired()
     {
@@ -127,16 +164,20 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
         await _nodes.StartAllAsync();
         var bucket = new BucketRecord { Name = "bucket", Region = "us-east-1", OwnerId = "owner", Acl = new AccessControlList("owner", []) };
         await _nodes.Metadata.ExecuteAsync(new CreateBucket { Time = DateTimeOffset.UnixEpoch, Bucket = bucket }, Token);
-        bucket = (await _nodes.Metadata.FindBucketAsync("bucket", Token))!;
+        _blob = await PutAsync(Id, length);
+    }
 
-        _blob = await _nodes[0].Pool.WriteAsync(new BlobAddress("", "", Id), new TestSource(length), length, Token);
-        var segment = new Segment(SegmentKind.Blob, Id.Value, _blob.Backend, _blob.Locator, _blob.Length, _blob.StoredLength);
-        var record = new ObjectRecord { Key = "key", Size = length, ETag = "etag", Acl = bucket.Acl, Segments = [segment] };
+    private async Task<StoredBlob> PutAsync(BlobId id, int length)
+    {
+        var bucket = (await _nodes.Metadata.FindBucketAsync("bucket", Token))!;
+        var blob = await _nodes[0].Pool.WriteAsync(new BlobAddress("", "", id), new TestSource(length), length, Token);
+        var segment = new Segment(SegmentKind.Blob, id.Value, blob.Backend, blob.Locator, blob.Length, blob.StoredLength);
+        var record = new ObjectRecord { Key = id.ToString(), Size = length, ETag = "etag", Acl = bucket.Acl, Segments = [segment] };
         await _nodes.Metadata.ExecuteAsync(new PutObject { Time = DateTimeOffset.UnixEpoch, Bucket = bucket.Name, BucketId = bucket.BucketId, Object = record }, Token);
 
         // A write does not wait for a slow disk if the others are enough.
         await RepairAsync(async () => await _nodes[0].Pool.RefreshStatusAsync(Token) is { Queued.Blobs: 0, IsSurveying: false });
-        _blob = (await _nodes[0].Pool.Context.Catalog.FindAsync(Id, Token)).Blob!.Value;
+        return (await _nodes[0].Pool.Context.Catalog.FindAsync(id, Token)).Blob!.Value;
     }
 
     /// <summary>Runs the background work on node 0 until a condition holds.</summary>

@@ -16,6 +16,7 @@ namespace BleepStore.Api.Maintenance.Pool;
 internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider time) : IPoolCatalog
 {
     private const int ConcurrentLookups = 64;
+    private const int MaxGenerationRows = 1000;
 
     public async ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken)
     {
@@ -25,6 +26,28 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 
     public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(new UpdatePoolMap { Time = time.GetUtcNow(), Expected = expected, Value = value, Epoch = epoch }, cancellationToken);
+
+    public async ValueTask<Dictionary<DiskId, long>> ReadGenerationsAsync(CancellationToken cancellationToken)
+        => (await ReadGenerationRowsAsync(node: "", cancellationToken)).Highest;
+
+    public async ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (highest, own) = await ReadGenerationRowsAsync(node, cancellationToken);
+            var raised = generations.Where(disk => disk.Value > highest.GetValueOrDefault(disk.Key)).ToList();
+            if (raised.Count == 0)
+            {
+                return;
+            }
+
+            var value = PoolRows.EncodeGenerations(raised.UnionBy(highest, disk => disk.Key).Select(disk => (disk.Key.Value, disk.Value)));
+            if (await metadata.ExecuteAsync(new UpdateProperty { Time = time.GetUtcNow(), Name = PoolRows.GenerationsPrefix + node, Expected = own, Value = value }, cancellationToken))
+            {
+                return;
+            }
+        }
+    }
 
     public async ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
     {
@@ -112,6 +135,16 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 
     private static BlobId ParseId(string text)
         => BlobId.TryParse(text, out var id) ? id : throw new MetadataFormatException($"A record of the disk pool has the invalid blob ID '{text}'.");
+
+    /// <summary>Returns the highest generation of each disk, and the row of one node.</summary>
+    private async ValueTask<(Dictionary<DiskId, long> Highest, string? Own)> ReadGenerationRowsAsync(string node, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        var rows = await metadata.ListPropertiesAsync(PoolRows.GenerationsPrefix, after: null, MaxGenerationRows, cancellationToken);
+        var highest = rows.SelectMany(row => PoolRows.DecodeGenerations(row.Value)).GroupBy(entry => new DiskId(entry.Disk))
+            .ToDictionary(disk => disk.Key, disk => disk.Max(entry => entry.Generation));
+        return (highest, rows.Where(row => row.Key == node).Select(row => row.Value).FirstOrDefault());
+    }
 
     private async Task<StoredBlob?> FindBlobAsync(BlobOwner owner, CancellationToken cancellationToken)
     {

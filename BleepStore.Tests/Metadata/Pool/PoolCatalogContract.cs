@@ -27,6 +27,17 @@ public abstract class PoolCatalogContract<TEngine> : PoolCatalogTest<TEngine>
     }
 
     [Fact]
+    public async Task The_highest_generation_that_any_node_recorded_for_a_disk_is_kept()
+    {
+        var other = new DiskId(uint.MaxValue);
+        await Catalog.RecordGenerationsAsync("a", new Dictionary<DiskId, long> { [Disk] = 5, [other] = 1L << 40 }, Cancellation);
+        await Catalog.RecordGenerationsAsync("b", new Dictionary<DiskId, long> { [Disk] = 6 }, Cancellation);
+        await Catalog.RecordGenerationsAsync("a", new Dictionary<DiskId, long> { [Disk] = 7, [other] = 1 }, Cancellation);
+
+        (await Catalog.ReadGenerationsAsync(Cancellation)).ShouldBe(new Dictionary<DiskId, long> { [Disk] = 7, [other] = 1L << 40 }, ignoreOrder: true);
+    }
+
+    [Fact]
     public async Task A_commit_queues_exactly_the_pool_blobs_without_the_current_epoch()
     {
         List<Segment> expected = [await PutAsync("degraded before the map", PoolBlob(0)), await PutAsync("before the map", PoolBlob(2))];
@@ -269,6 +280,9 @@ public sealed class MemoryPoolCatalogTests : PoolCatalogContract<MemoryEngine>;
 
 /// <summary>The contract on SQLite.</summary>
 public sealed class SqlitePoolCatalogTests : PoolCatalogContract<SqliteEngine>;
+
+/// <summary>The contract on PostgreSQL.</summary>
+public sealed class PostgresPoolCatalogTests : PoolCatalogContract<PostgresEngine>;
 
 /// <summary>The contract on a cluster's replicated rows.</summary>
 public sealed class ReplicatedPoolCatalogTests : PoolCatalogContract<ReplicatedEngine>;

@@ -21,6 +21,8 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
     /// <summary>While the status is offline, every operation throws, including those in progress.</summary>
     public DiskStatus Status { get; set; } = status;
 
+    public bool IsChecked { get; set; }
+
     /// <summary>The position in a shard from which reads and writes fail, or null.</summary>
     public long? FailAt { get; set; }
 
@@ -40,6 +42,8 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
 
     /// <summary>Makes operations hang from a position in a shard until they are canceled or resumed. A shard's length stands for its final sync.</summary>
     public void Hang(long position = 0) => Interlocked.Exchange(ref _hold, new Hold(position))?.Released.TrySetResult();
+
+    public void MarkChecked(long generation, long recorded) => (IsChecked, Status) = (true, Status with { Generation = Math.Max(generation, recorded) + 1 });
 
     public void Resume() => Interlocked.Exchange(ref _hold, null)?.Released.TrySetResult();
 

@@ -19,6 +19,11 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 
     public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken) => inner.UpdateMapAsync(expected, value, epoch, cancellationToken);
 
+    public ValueTask<Dictionary<DiskId, long>> ReadGenerationsAsync(CancellationToken cancellationToken) => inner.ReadGenerationsAsync(cancellationToken);
+
+    public ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken)
+        => inner.RecordGenerationsAsync(node, generations, cancellationToken);
+
     public ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _rowsRead);

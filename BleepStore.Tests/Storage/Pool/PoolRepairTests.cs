@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using BleepStore.Cluster.Disks;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
@@ -45,21 +47,29 @@ public sealed class PoolRepairTests : PoolTest
         Pool.Status.Problems.ShouldBe(["5 blobs have reduced redundancy.", "Disk 00000003 (c:/mnt/d3) is offline: It is unplugged."]);
     }
 
+    /// <summary>With <c>BLEEPSTORE_LONG=1</c>, a node misses 1,000 blobs in stores of 20,000 and 200,000.</summary>
     [Fact]
-    public async Task The_cost_of_a_repair_does_not_depend_on_the_size_of_the_store()
+    public async Task The_cost_of_a_repair_after_a_restart_does_not_depend_on_the_size_of_the_store()
     {
+        var (missed, small) = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? (1000, 20_000) : (10, 260);
         await StartAsync("abc");
         var costs = new List<long>();
-        foreach (var (prefix, count) in new[] { ("few", 20), ("many", 2000) })
+        var inventory = new ShardInventory("a", Pool);
+        foreach (var (prefix, size) in new[] { ("few", small), ("many", 10 * small) })
         {
-            await FillAsync(count, prefix, large: 10);
+            await FillAsync(size - Keys.Count, prefix, large: 10, small: 10);
             await SettleAsync();
+            await inventory.CheckAsync(Cancellation);
+            await inventory.RecordGenerationsAsync(Cancellation);
             SetOnline(Disks[0], isOnline: false);
-            await FillAsync(10, prefix + "-missed", large: 10);
+            await FillAsync(missed, prefix + "-missed", large: 10, small: 10);
             SetOnline(Disks[0], isOnline: true);
-            var before = Catalog.RowsRead;
+            Disks[0].IsChecked = false;
+            var (before, watch) = (Catalog.RowsRead, Stopwatch.StartNew());
+            await inventory.CheckAsync(Cancellation);
             (await SettleAsync()).Queued.Blobs.ShouldBe(0);
             costs.Add(Catalog.RowsRead - before);
+            TestContext.Current.TestOutputHelper?.WriteLine($"{missed} of {size} blobs: {costs[^1]} rows, {watch.ElapsedMilliseconds} ms");
         }
 
         costs[1].ShouldBe(costs[0]);

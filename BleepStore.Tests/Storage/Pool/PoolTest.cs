@@ -95,11 +95,11 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
     }
 
     /// <summary>Writes objects that are alternately large and small.</summary>
-    private protected async Task FillAsync(int count, string prefix = "k", int large = Large)
+    private protected async Task FillAsync(int count, string prefix = "k", int large = Large, int small = Small)
     {
         for (var i = 0; i < count; i++)
         {
-            await PutAsync(string.Create(CultureInfo.InvariantCulture, $"{prefix}{i}"), i % 2 == 0 ? large : Small);
+            await PutAsync(string.Create(CultureInfo.InvariantCulture, $"{prefix}{i}"), i % 2 == 0 ? large : small);
         }
     }
 
