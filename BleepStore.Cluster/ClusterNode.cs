@@ -86,6 +86,13 @@ internal sealed class ClusterNode : IAsyncDisposable
         settings = settings.Discovery is null ? settings : settings with { Others = PeerRegistry.GetPeers(settings) };
         if (settings.Etcd is null)
         {
+            EtcdProcess StartEtcd() => new(settings, certificates, detector, hasBlobs, time, logger, fatal);
+            using (var none = new PeerReplicas([], certificates, time))
+            {
+                ReplicatedRowStore OpenOwnRows() => OpenRows(settings with { Others = [] }, certificates, detector.OwnGeneration, none, maxCommits: null, time, logger);
+                await ClusterRecovery.DiscardEtcdAsync(settings, StartEtcd, OpenOwnRows, time, cancellationToken);
+            }
+
             if (!isConverting && MustFindCluster(settings))
             {
                 await detector.WaitForFormerClusterAsync(cancellationToken);
@@ -93,7 +100,7 @@ internal sealed class ClusterNode : IAsyncDisposable
 
             var members = new EtcdMembership([settings.Self, .. PeerRegistry.GetPeers(settings)], certificates, detector.OwnGeneration.GetClusterId);
             var mustJoin = IsNew(settings) && !PeerRegistry.GetPeers(settings).IsEmpty;
-            var node = new ClusterNode(settings, certificates, server, detector, new EtcdProcess(settings, certificates, detector, hasBlobs, time, logger, fatal), members, time, loggers);
+            var node = new ClusterNode(settings, certificates, server, detector, StartEtcd(), members, time, loggers);
             return mustJoin ? await node.WaitUntilAddedAsync(time, cancellationToken) : node;
         }
 

@@ -1,6 +1,9 @@
+using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
+using BleepStore.Metadata.Files;
+using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster;
 
@@ -8,6 +11,7 @@ namespace BleepStore.Cluster;
 internal static class ClusterRecovery
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Marks a stopped node to restart as a one-node cluster.</summary>
     /// <exception cref="ClusterChangeException">The node has no usable metadata, or the other nodes still have a quorum.</exception>
@@ -31,6 +35,66 @@ internal static class ClusterRecovery
 
         rows.Recover();
         PeerRegistry.Clear(settings);
+    }
+
+    /// <summary>
+    /// Prepares the first start after <see cref="RunAsync"/>, and otherwise does nothing. It applies the commits in the embedded etcd to the metadata replica,
+    /// and deletes etcd's files. The log then restarts from the replica.
+    /// </summary>
+    /// <remarks>
+    /// The old files must not stay in use. After a crash, etcd's database can be ahead of the commit index in its WAL. <c>--force-new-cluster</c> drops the
+    /// entries after that index from the WAL only, so a member that is added later and replays the WAL gets other revisions.
+    /// </remarks>
+    public static async Task DiscardEtcdAsync(
+        ClusterSettings settings, Func<EtcdProcess> startEtcd, Func<ReplicatedRowStore> openRows, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var (rows, marker) = (new ReplicaDirectory(settings.ReplicaDirectory), Path.Join(settings.Directory, "discarding-etcd"));
+        var data = Path.Join(settings.Directory, "etcd");
+        if (!File.Exists(marker) && (!rows.IsRecovering || EtcdProcess.IsNew(settings)))
+        {
+            return;
+        }
+
+        // Following the log ends the replica's recovery. This marker makes the next start resume it after a crash.
+        await File.WriteAllTextAsync(marker, "", cancellationToken);
+        FileCalls.SyncDirectory(settings.Directory);
+        if (!EtcdProcess.IsNew(settings))
+        {
+            rows.Recover();
+            using var etcd = startEtcd();
+            await using var store = openRows();
+            while (rows.IsRecovering || !await HasWholeLogAsync(store, cancellationToken))
+            {
+                await Task.Delay(PollInterval, time, cancellationToken);
+            }
+        }
+
+        rows.Recover();
+        var discarded = data + ".discarded";
+        if (Directory.Exists(data))
+        {
+            Directory.Move(data, discarded);
+        }
+
+        if (Directory.Exists(discarded))
+        {
+            Directory.Delete(discarded, recursive: true);
+        }
+
+        File.Delete(marker);
+        FileCalls.SyncDirectory(settings.Directory);
+    }
+
+    private static async Task<bool> HasWholeLogAsync(ReplicatedRowStore store, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await store.ReadHeadAsync(cancellationToken) is { } head && store.Replica.Sync() >= head.Version;
+        }
+        catch (RowStoreException)
+        {
+            return false;
+        }
     }
 
     private static async Task<bool> HasQuorumAsync(ClusterPeer peer, ClusterCertificates certificates, TimeProvider time, CancellationToken cancellationToken)

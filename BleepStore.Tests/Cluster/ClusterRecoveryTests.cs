@@ -23,7 +23,15 @@ public sealed class ClusterRecoveryTests
         await crowd.VerifyAsync(Token);
 
         (await RunAsync(cluster, "recover")).ExitCode.ShouldBe(ExitCodes.StoreUnavailable, "it is for a machine that is stopped");
-        foreach (var server in cluster.Servers)
+        if (!isLogLost)
+        {
+            // The last commit before a crash is in etcd's database, but its WAL does not record it as committed.
+            (await clients[0].PutAsync("last", [1], Token)).Expect(System.Net.HttpStatusCode.OK);
+            await crowd.VerifyAsync(Token);
+            await cluster.Servers[0].KillAsync(Token);
+        }
+
+        foreach (var server in cluster.Servers.Where(server => !server.HasExited))
             await server.StopAsync(Token);
         cluster.Servers[2].Log.Tail(20).ShouldNotContain("BackgroundService failed", customMessage: "the last one has no majority to take leave of");
         for (var machine = 1; machine < 3; machine++)
@@ -40,6 +48,8 @@ public sealed class ClusterRecoveryTests
         foreach (var client in clients)
             client.Endpoint = cluster.Servers[0].S3Url;
         await crowd.VerifyAsync(Token);
+        if (!isLogLost)
+            (await clients[0].GetAsync("last", Token)).ShouldBe([1]);
 
         (await RunAsync(cluster, "add", cluster.AddressOf(1), "--url", cluster.Servers[0].AdminUrl!.ToString())).ExitCode.ShouldBe(ExitCodes.Success);
         await cluster.Servers[1].RestartAsync(Token);
