@@ -63,6 +63,26 @@ internal static class PoolListing
         }
     }
 
+    /// <summary>
+    /// Returns the selected boots (server runs) that wrote a blob with a shard that may be in no locator. Deleting such a blob can leave that shard behind.
+    /// </summary>
+    public static async ValueTask<HashSet<uint>> FindBootsWithSurplusAsync(PoolContext pool, IReadOnlySet<uint> boots, CancellationToken cancellationToken)
+    {
+        var (layout, found) = (pool.Layout, new HashSet<uint>());
+        foreach (var disk in layout.Disks.Where(disk => disk.Status.IsOnline && found.Count < boots.Count))
+        {
+            await foreach (var batch in disk.ListAsync(cancellationToken).Where(shard => boots.Contains(shard.Blob.Boot) && !found.Contains(shard.Blob.Boot)).Chunk(BatchSize))
+            {
+                // The locator of a deleted blob that awaits garbage collection is not available here, so its shards count too.
+                var entries = await Task.WhenAll(batch.Select(shard => pool.Catalog.FindAsync(shard.Blob, cancellationToken).AsTask()));
+                found.UnionWith(batch.Where((shard, index) => entries[index].Blob is { } blob ? layout.PlacementOf(blob).IndexOf(disk.Id, shard) < 0 : entries[index].IsOwned)
+                    .Select(shard => shard.Blob.Boot));
+            }
+        }
+
+        return found;
+    }
+
     /// <summary>Builds a placement from shards of one blob and code. If a shard is on several disks, further placements hold the duplicates.</summary>
     public static IEnumerable<Placement> Assemble(int dataShards, List<(DiskId Disk, Shard Shard)> shards)
     {

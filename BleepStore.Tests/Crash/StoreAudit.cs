@@ -42,8 +42,8 @@ internal static class StoreAudit
         var (metadata, storage) = (store.Metadata, store.Storage);
         store.Ownership.Mismatch.ShouldBeNull("a crash must not look like stale metadata");
         var immediate = new DeletionSettings(Quarantine: TimeSpan.Zero, GracePeriod: TimeSpan.Zero);
-        var sweeper = new BlobSweeper(metadata, storage, store.Boot, store.Ownership, immediate, TimeProvider.System, NullLogger<BlobSweeper>.Instance);
-        var swept = await sweeper.SweepAsync(cancellationToken);
+        var sweeper = new BlobSweeper(metadata, storage, store.Boot, store.Ownership, immediate, TimeProvider.System, NullLogger<BlobSweeper>.Instance, store.Pool);
+        var crashed = (await BootHistory.ReadAsync(metadata, store.Boot, cancellationToken)).Unswept;
         var collector = new GarbageCollector(
             metadata, storage, store.Ownership, immediate, new ReaderRegistry(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
         while (await collector.CollectBatchAsync(cancellationToken))
@@ -52,6 +52,14 @@ internal static class StoreAudit
         }
 
         (await metadata.ReadGarbageAsync(after: null, metadata.PublishedSequence, 10, cancellationToken)).ShouldBeEmpty();
+
+        // The sweep comes second, because collecting a blob of a pool turns its surplus shards into an orphan.
+        var swept = await sweeper.SweepAsync(cancellationToken);
+        if (store.Pool is not null)
+        {
+            await PurgeAsync(store, crashed, cancellationToken);
+        }
+
         var blobs = new HashSet<UInt128>();
         await foreach (var blob in storage.ListAsync(cancellationToken))
         {
@@ -60,13 +68,7 @@ internal static class StoreAudit
 
         var rows = await metadata.ListBlobOwnersAsync(after: null, limit: 1_000_000, cancellationToken);
         var owners = rows.Select(row => row.BlobId).ToHashSet();
-
-        // In a pool, a shard whose write was never confirmed is in no locator. It outlives a blob that is deleted before the scan for surplus shards.
-        if (store.Pool is null)
-        {
-            blobs.Except(owners).ShouldBeEmpty("blobs without a row");
-        }
-
+        blobs.Except(owners).ShouldBeEmpty("blobs without a row");
         owners.Except(blobs).ShouldBeEmpty("rows without a blob");
         var inline = await metadata.ListInlineBodiesAsync(after: null, limit: 1_000_000, cancellationToken);
         inline.ShouldBe(await NamedInlineAsync(metadata, cancellationToken), ignoreOrder: true, "bodies that the metadata keeps and records name");
@@ -78,6 +80,20 @@ internal static class StoreAudit
     {
         Directory.EnumerateFiles(Path.Combine(storagePath, ".tmp")).ShouldBeEmpty();
         Directory.EnumerateFiles(Path.Combine(storagePath, ".multipart")).ShouldBeEmpty();
+    }
+
+    /// <summary>
+    /// Deletes what <c>orphans list</c> reports. A repair can leave a surplus shard of a blob from any earlier boot, but the sweep must have deleted
+    /// the orphans of the boots that crashed.
+    /// </summary>
+    private static async Task PurgeAsync(OpenedStore store, IReadOnlyDictionary<uint, UnsweptBoot> crashed, CancellationToken cancellationToken)
+    {
+        var scanner = new OrphanScanner(store.Metadata, store.Storage, store.Boot, store.Ownership, TimeProvider.System);
+        await foreach (var orphan in scanner.ScanAsync(static _ => true, cancellationToken).SelectMany(static batch => batch))
+        {
+            crashed.ContainsKey(orphan.Blob.Id.Boot).ShouldBeFalse($"the sweep left {orphan.Blob}");
+            await store.Storage.DeleteAsync(orphan.Blob, cancellationToken);
+        }
     }
 
     private static async Task<List<UInt128>> NamedInlineAsync(IMetadataStore metadata, CancellationToken cancellationToken)

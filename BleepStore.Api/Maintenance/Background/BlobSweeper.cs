@@ -3,6 +3,7 @@ using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Maintenance.Background;
 
@@ -17,7 +18,8 @@ internal sealed partial class BlobSweeper(
     StorageOwnership ownership,
     DeletionSettings settings,
     TimeProvider time,
-    ILogger<BlobSweeper> logger)
+    ILogger<BlobSweeper> logger,
+    PoolObjectStorage? pool = null)
 {
     private static readonly TimeSpan AbandonedUploadInterval = TimeSpan.FromDays(1);
     private static readonly TimeSpan MaxClockLead = TimeSpan.FromMinutes(15);
@@ -65,13 +67,18 @@ internal sealed partial class BlobSweeper(
             _lastUploadCleanup = (oldest, time.GetTimestamp());
         }
 
-        return due.Count == 0 ? 0 : await SweepBootsAsync(due, now, cancellationToken);
+        // The listing of a pool fails at its end while a disk is offline, so do not start it.
+        var isIncomplete = pool?.Status.Disks.Any(disk => disk.State is DiskState.Active or DiskState.Failed && !disk.Status.IsOnline) == true;
+        return due.Count == 0 || isIncomplete ? 0 : await SweepBootsAsync(due, now, cancellationToken);
     }
 
     private async ValueTask<int> SweepBootsAsync(Dictionary<uint, UnsweptBoot> due, TimeBounds now, CancellationToken cancellationToken)
     {
         var (seen, deleted, quarantined) = (0, 0, 0);
-        var bootsWithOrphans = new HashSet<uint>();
+
+        // A surplus shard becomes an orphan if its blob is deleted. Its boot stays in quarantine, so that the next listing can delete that orphan.
+        var unlisted = due.Where(entry => entry.Value.QuarantinedAt is null).Select(entry => entry.Key).ToHashSet();
+        var bootsWithOrphans = pool is null ? [] : await PoolListing.FindBootsWithSurplusAsync(pool.Context, unlisted, cancellationToken);
         await foreach (var orphans in _scanner.ScanAsync(IsDue, cancellationToken))
         {
             if (orphans.Count > 0 && !await ownership.VerifyAsync(cancellationToken))
