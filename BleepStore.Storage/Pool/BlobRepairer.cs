@@ -142,11 +142,11 @@ internal sealed class BlobRepairer(PoolContext pool)
         var hasChanged = after.Epoch != 0 || before.Epoch != 0 || blob.Backend != Placement.BackendName
             || after.DataShards != before.DataShards || !after.Slots.ToHashSet().SetEquals(before.Slots);
         var locator = (after with { Revision = before.Revision + 1 }).ToString();
-        var isCommitted = hasChanged && await pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards)), cancellationToken);
+        var isCommitted = hasChanged && await pool.ReleaseClock.CommitAsync(now => pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards), now), cancellationToken));
 
         // Queue the deletion of the shards that this repair wrote but did not commit. Another repair may have committed the same shards, so ShardReleaser
         // checks the current locator before it deletes them.
-        var surplus = ToReleases((unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)));
+        var surplus = ToReleases((unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)), pool.Time.GetUtcNow());
         if (!surplus.IsEmpty)
         {
             await pool.Catalog.AddReleasesAsync(surplus, cancellationToken);
@@ -155,6 +155,6 @@ internal sealed class BlobRepairer(PoolContext pool)
         return isCommitted;
     }
 
-    private ImmutableArray<ShardRelease> ToReleases(IEnumerable<(DiskId Disk, Shard Shard)> shards)
-        => [.. shards.Where(place => pool.Layout.MayBeReadable(place.Disk)).Select(place => new ShardRelease(place.Disk, place.Shard, pool.Time.GetUtcNow()))];
+    private ImmutableArray<ShardRelease> ToReleases(IEnumerable<(DiskId Disk, Shard Shard)> shards, DateTimeOffset now)
+        => [.. shards.Where(place => pool.Layout.MayBeReadable(place.Disk)).Select(place => new ShardRelease(place.Disk, place.Shard, now))];
 }

@@ -22,6 +22,8 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
 
     public ILogger Logger => logger;
 
+    public ReleaseClock ReleaseClock { get; } = new(time);
+
     /// <summary>Shards that were queued for deletion after this time are kept, because the latest metadata snapshot may still refer to them.</summary>
     public DateTimeOffset ReleaseCutoff
     {

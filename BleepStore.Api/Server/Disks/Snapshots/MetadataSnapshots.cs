@@ -33,9 +33,6 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(1);
 
-    // The time that is recorded for a shard's move is slightly earlier than the commit of that move. This margin covers the difference.
-    private static readonly TimeSpan CommitMargin = TimeSpan.FromSeconds(10);
-
     private readonly OpenedStore _store;
     private readonly PoolObjectStorage _pool;
     private readonly BleepStoreOptions _options;
@@ -100,7 +97,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     public async Task UpdateAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
-        var (status, now, circumstances) = (_pool.Status, _time.GetUtcNow(), "");
+        var (status, now, cutoff, circumstances) = (_pool.Status, _time.GetUtcNow(), _pool.Context.ReleaseClock.GetCutoff(), "");
         try
         {
             circumstances = DescribeCircumstances(status);
@@ -115,7 +112,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
                 (_changes, _error) = (changes, null);
             }
 
-            Hold(_latest!.Info.Sequence, now - CommitMargin);
+            Hold(_latest!.Info.Sequence, cutoff);
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
@@ -211,7 +208,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         if (_pool.Context.ReleaseCutoff == DateTimeOffset.MaxValue)
         {
             // The pool was too full for a snapshot, so deleted data is not being kept. Keep it again before the new snapshot starts to depend on it.
-            Hold(_store.Metadata.PublishedSequence, now - CommitMargin);
+            Hold(_store.Metadata.PublishedSequence, _pool.Context.ReleaseClock.GetCutoff());
         }
 
         var started = _time.GetTimestamp();
