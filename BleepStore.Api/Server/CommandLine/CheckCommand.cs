@@ -56,6 +56,13 @@ internal static class CheckCommand
         }
     }
 
+    // Parity hides an offline disk from the check, but the check has not seen that disk's shards.
+    private static string? FindOfflineDisks(PoolObjectStorage? pool)
+        => pool?.Context.Layout is { } layout && layout.Map.Disks
+            .Where(disk => disk is { IsGone: false, State: not DiskState.Drained } && layout.Nodes.Contains(disk.Node) && !layout.IsOnline(disk.Id)).ToList() is { Count: > 0 } offline
+            ? $"Failed to check the offline disks {string.Join(", ", offline.Select(disk => disk.Path))}. Mount them, or start the server and replace them."
+            : null;
+
     private static async Task RunAsync(
         CheckArguments arguments, OfflineStore store, ObjectKeys? keys, CheckRun run, TimeProvider time, CancellationToken stop)
     {
@@ -72,7 +79,8 @@ internal static class CheckCommand
                 await new Fsck(store.Metadata, store.Storage, reader, readers, time).RunAsync(settings, run, stop);
             }
 
-            run.End(CheckState.Done, time.GetUtcNow());
+            var failure = FindOfflineDisks(store.Storage as PoolObjectStorage);
+            run.End(failure is null ? CheckState.Done : CheckState.Failed, time.GetUtcNow(), failure);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {

@@ -21,7 +21,7 @@ internal static class ExitCodes
     /// </summary>
     public const int StoreUnavailable = 4;
 
-    /// <summary>A check, such as fsck or scrub, found unrepaired corruption or unreadable metadata.</summary>
+    /// <summary>A check, such as fsck or scrub, found unrepaired corruption, or could not read the metadata or a disk.</summary>
     public const int DamageFound = 5;
 
     /// <summary>A write could not be made durable. The process must restart to recover the on-disk state.</summary>

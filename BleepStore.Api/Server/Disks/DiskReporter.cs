@@ -4,6 +4,7 @@ using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Disks.Snapshots;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Server.Observability.Metrics;
+using BleepStore.Metadata;
 using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Disks;
@@ -15,14 +16,14 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
 
     public async ValueTask<DisksView> ReadAsync(CancellationToken cancellationToken)
     {
+        var problems = await FindMetadataProblemAsync(cancellationToken) is { } unhealthy ? new List<string> { unhealthy } : [];
         if (store.Pool is not { } pool)
         {
             var only = await DescribeStorageAsync(cancellationToken);
-            return new DisksView(Code: null, [only], DescribeRedundancy(status: null), Repair: null, MetadataSnapshot: null, only.Problem is null ? [] : [only.Problem]);
+            return new DisksView(Code: null, [only], DescribeRedundancy(status: null), Repair: null, MetadataSnapshot: null, [.. problems.Append(only.Problem).OfType<string>()]);
         }
 
         PoolStatus status;
-        string[] problems = [];
         try
         {
             status = await pool.RefreshStatusAsync(cancellationToken);
@@ -30,7 +31,8 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         catch (IOException e)
         {
             // Operators need the state of the disks most when something else is broken too.
-            (status, problems) = (pool.Status, [$"The counts may be outdated, because the metadata is unavailable: {e.Message}"]);
+            status = pool.Status;
+            problems.Add($"The counts may be outdated, because the metadata is unavailable: {e.Message}");
         }
 
         // A directory that is listed as an offline disk needs no second entry.
@@ -97,6 +99,19 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         else if (snapshots?.Latest?.Disks.Length is { } copies && SnapshotDistributor.CountWanted(status) is var wanted && copies < wanted)
         {
             yield return $"The metadata snapshot is on {copies} of {wanted} disks. Check the free space and the server log.";
+        }
+    }
+
+    private async ValueTask<string?> FindMetadataProblemAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await store.Metadata.CheckHealthAsync(cancellationToken);
+            return null;
+        }
+        catch (Exception e) when (e is IOException or MetadataFormatException)
+        {
+            return $"The metadata failed its health check: {e.Message}";
         }
     }
 
