@@ -35,6 +35,9 @@ internal sealed class LocalDiskSet : IDiskSet
     /// <summary>The latest server start that an online disk has recorded, or 0 if all disks are new.</summary>
     public uint HighestBoot => _mounts.Directories.Max(directory => directory.Session?.Root.HighestBoot) ?? 0;
 
+    /// <summary>Returns true if no blob needs a disk. Unless such a disk is configured, the node forgets it when it goes offline.</summary>
+    public Func<DiskId, bool> IsDrained { get; set; } = static _ => false;
+
     /// <summary>Locks and opens the node's disks. Call <see cref="ClaimAsync"/> before the first write.</summary>
     /// <exception cref="PoolChangeException">The directories overlap, none is usable, or one is unusable at the first start.</exception>
     /// <exception cref="IOException">Another process uses a disk, or the disks belong to another store.</exception>
@@ -89,6 +92,7 @@ internal sealed class LocalDiskSet : IDiskSet
     /// <summary>Probes every directory whose previous probe has ended. The task completes when these probes have ended.</summary>
     public Task ProbeAsync()
     {
+        ForgetRemovedDisks();
         var started = new List<Task>();
         foreach (var directory in _mounts.Directories)
         {
@@ -105,6 +109,10 @@ internal sealed class LocalDiskSet : IDiskSet
 
         return Task.WhenAll(started);
     }
+
+    /// <summary>Takes the disks offline that were unmounted or failed since their last probe. Waits for a hung disk only for a limited time.</summary>
+    public Task RefreshAsync(CancellationToken cancellationToken)
+        => Task.WhenAll(_mounts.Directories.Where(directory => directory.IsOnline).Select(directory => directory.TryRunAsync(static open => open.Session?.Probe(), cancellationToken)));
 
     public async ValueTask DisposeAsync()
     {
@@ -225,6 +233,26 @@ internal sealed class LocalDiskSet : IDiskSet
         }
 
         _mounts.TrySave();
+    }
+
+    // The directory would otherwise count as unusable, and this node would take over a disk that another node on the same host creates there.
+    private void ForgetRemovedDisks()
+    {
+        if (!_changes.Wait(0, CancellationToken.None))
+        {
+            return;
+        }
+
+        foreach (var directory in _mounts.Directories.Where(directory => directory is { IsConfigured: false, Probe.IsCompleted: true, Session: null }))
+        {
+            if (_mounts.FindOffline(directory) is { } disk && IsDrained(disk.Id))
+            {
+                _mounts.Remove(disk);
+                _mounts.Remove(directory);
+            }
+        }
+
+        _changes.Release();
     }
 
     private async Task RepeatProbesAsync(CancellationToken cancellationToken)

@@ -1,20 +1,29 @@
+using System.Globalization;
+
 namespace BleepStore.Storage.Pool;
 
 /// <summary>Applies operators' changes to the pool. The changes are stored in the metadata, so they continue after restarts.</summary>
 internal sealed class PoolAdministration(PoolContext pool)
 {
-    /// <summary>Starts moving all shards off a disk.</summary>
+    /// <summary>Starts moving all shards off a disk. Returns a warning if the drain changes the erasure code, or null.</summary>
     /// <exception cref="PoolChangeException">The other disks cannot provide the same redundancy, or lack the space.</exception>
-    public async ValueTask DrainAsync(DiskId disk, CancellationToken cancellationToken)
+    public async ValueTask<string?> DrainAsync(DiskId disk, CancellationToken cancellationToken)
     {
         var layout = await pool.RefreshAsync(cancellationToken);
-        if (Require(layout.Map, disk).IsMember)
+        if (!Require(layout.Map, disk).IsMember)
         {
-            RequireRedundancy(layout.Map, disk);
-            RequireOnlineDisks(layout, disk);
-            await RequireSpaceAsync(layout, disk, cancellationToken);
-            await pool.UpdateAsync(map => RequireRedundancy(map, disk).NextEpoch(), cancellationToken);
+            return null;
         }
+
+        var planned = new PoolLayout(RequireRedundancy(layout.Map, disk), layout.Disks, layout.Nodes);
+        RequireOnlineDisks(layout, disk);
+        await RequireSpaceAsync(layout, planned, disk, cancellationToken);
+        var (from, to) = (layout.Code, (await pool.UpdateAsync(map => RequireRedundancy(map, disk).NextEpoch(), cancellationToken)).Code);
+        return from == to ? null
+            : $"The erasure code changes from {from} to {to}, because the remaining disks are too few for {from}. Objects are converted, and then use "
+                + $"{FormatOverhead(to)} times their size instead of {FormatOverhead(from)}. To keep {from}, cancel the drain and add a disk first.";
+
+        static string FormatOverhead(ErasureCode code) => ((double)code.Width / code.Data).ToString("0.##", CultureInfo.InvariantCulture);
     }
 
     /// <summary>Cancels a drain, or puts a drained disk back into use.</summary>
@@ -86,22 +95,30 @@ internal sealed class PoolAdministration(PoolContext pool)
         }
     }
 
-    private static async ValueTask RequireSpaceAsync(PoolLayout layout, DiskId id, CancellationToken cancellationToken)
+    private async ValueTask RequireSpaceAsync(PoolLayout before, PoolLayout after, DiskId id, CancellationToken cancellationToken)
     {
-        if (layout.Find(id) is not { Status.IsOnline: true } disk)
+        var available = before.Map.Disks.Where(entry => entry.State == DiskState.Active && entry.Id != id)
+            .Select(entry => before.Find(entry.Id)?.Status).OfType<DiskStatus>()
+            .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path)).Sum(status => status.AvailableBytes);
+
+        // The used space includes other files on the device. Adding up the blobs is exact but slow. The shards of an offline disk must be rebuilt in any case.
+        if (after.Code == before.Code && (before.Find(id)?.Status is not { IsOnline: true } status || status.TotalBytes - status.AvailableBytes <= available))
         {
             return;
         }
 
-        var available = layout.Map.Disks.Where(entry => entry.State == DiskState.Active && entry.Id != id)
-            .Select(entry => layout.Find(entry.Id)?.Status).OfType<DiskStatus>()
-            .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path)).Sum(status => status.AvailableBytes);
-
-        // The used space includes other files on the device. Listing the shards is exact but slow.
-        if (disk.Status.TotalBytes - disk.Status.AvailableBytes > available
-            && await disk.ListAsync(cancellationToken).Select(shard => shard.Length).SumAsync(cancellationToken) > available)
+        if (await pool.ListBlobsAsync(cancellationToken).Select(CountAddedBytes).SumAsync(cancellationToken) > available)
         {
-            throw new PoolChangeException($"The other disks have too little free space for the data on disk {layout.Map.Find(id)}. Add a disk first.");
+            var conversion = after.Code == before.Code ? "" : $" and for converting the objects from {before.Code} to {after.Code}";
+            throw new PoolChangeException($"The other disks have too little free space for the data on disk {before.Map.Find(id)}{conversion}. Add a disk first.");
+        }
+
+        long CountAddedBytes(StoredBlob blob)
+        {
+            var placement = before.PlacementOf(blob);
+            var code = after.Accepts(placement.Code, blob.Length) ? placement.Code : after.Code.For(blob.Length);
+            var elsewhere = placement.Slots.Count(slot => !slot.IsMissing && slot.Disk != id);
+            return (code.Width * code.ShardLength(blob.Length)) - (elsewhere * placement.Code.ShardLength(blob.Length));
         }
     }
 }

@@ -2,14 +2,18 @@ using System.Text.Json.Nodes;
 using BleepStore.Api.Server.Admin;
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Api.Server.Disks;
+using BleepStore.Cluster;
 using BleepStore.Storage.Pool;
 using BleepStore.Tests.Ownership;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.DiskOperations;
 
 /// <summary>The <c>disk</c> commands against a running server.</summary>
 public sealed class DiskCommandTests
 {
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
     [Fact]
     [Slow]
     public async Task A_disk_is_added_and_another_is_drained_until_it_is_safe_to_remove()
@@ -65,6 +69,87 @@ public sealed class DiskCommandTests
         await TestTimeout.UntilAsync(async () => await store.ListAsync() is var list && list["problems"]!.AsArray().Count == 0 && list["disks"]!.AsArray().Count == 4);
         store.Unmount(store.Disks[1]);
         await store.ShouldHaveAsync("large");
+    }
+
+    [Fact]
+    public async Task A_drain_warns_that_the_code_changes_and_a_removed_disk_is_forgotten_without_a_restart()
+    {
+        await using var store = new PoolDeployment(disks: 5);
+        await store.StartAsync();
+        var added = store.CreateDirectory("new");
+        await store.RunAsync(ExitCodes.Success, "disk", "add", added);
+
+        (await store.RunAsync(ExitCodes.Success, "disk", "drain", added)).ShouldContain("warning: The erasure code changes from 4+2 to 2+2");
+        await TestTimeout.UntilAsync(() => store.Pool.Status.Disks.Any(disk => disk.State == DiskState.Drained));
+        store.Unmount(added);
+
+        await TestTimeout.UntilAsync(async () => await store.ListAsync() is var list && list["problems"]!.AsArray().Count == 0 && list["disks"]!.AsArray().Count == 5);
+        store.Server.Services.GetRequiredService<LocalDiskSet>().Unusable.ShouldBeEmpty();
+    }
+
+    [Fact]
+    [Slow]
+    public async Task A_replacement_needs_a_mounted_drive_and_can_be_repeated()
+    {
+        await using var store = new PoolDeployment(disks: 3, "2+1");
+        await store.StartAsync();
+        await store.PutAsync("large", 600_000);
+        var old = store.Pool.Context.Layout.Map.Disks.Single(disk => disk.Path == store.Disks[0]);
+        store.Unmount(old.Path);
+        await TestTimeout.UntilAsync(() => !store.Pool.Context.Layout.IsOnline(old.Id));
+
+        // The guard applies only to a directory on the root file system.
+        if (old.Device == DiskDevice.Of("/"))
+        {
+            await store.Pool.Context.UpdateAsync(map => map.With(old with { Device = "another drive" }), Token);
+            (await store.RunAsync(ExitCodes.Failure, "disk", "replace", old.Path)).ShouldContain("Mount the new drive first");
+            Directory.EnumerateFileSystemEntries(old.Path).ShouldBeEmpty();
+            await store.Pool.Context.UpdateAsync(map => map.With(old), Token);
+        }
+
+        (await store.RunAsync(ExitCodes.Success, "disk", "replace", old.Path)).ShouldNotContain("already replaced");
+        foreach (var name in new[] { old.Path, old.Id.ToString() })
+        {
+            (await store.RunAsync(ExitCodes.Success, "disk", "replace", name, "--wait", "--timeout", "100s")).ShouldMatch("(?s)already replaced.*The repair is complete");
+        }
+
+        // A drive that was swapped a moment ago is not mistaken for the replacement.
+        Directory.Move(old.Path, old.Path + "-second");
+        Directory.CreateDirectory(old.Path);
+        (await store.RunAsync(ExitCodes.Success, "disk", "replace", old.Path)).ShouldNotContain("already replaced");
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1", "It is gone.", "b")]
+    [InlineData("10.0.0.1", null, null)]
+    [InlineData("10.0.0.2", "It is gone.", null)]
+    public void The_path_of_an_offline_disk_belongs_to_its_node_only_on_the_same_host(string host, string? problem, string? owner)
+    {
+        var cluster = new ClusterSettings { Self = new("a", "10.0.0.1", 9100), Others = [new("b", host, 9200)], BindHost = "", Directory = "", Secret = "" };
+        var status = new PoolStatus(new ErasureCode(1, 1), default, [new DiskReport(new DiskId(1), DiskState.Active, new DiskStatus("b", "/mnt/d1") { Problem = problem })]);
+
+        DiskRoutes.FindOwnerOnThisHost(cluster, status, "/mnt/d1").ShouldBe(owner);
+    }
+
+    [Fact]
+    public async Task Checks_fail_if_the_metadata_file_is_gone_or_a_disk_is_offline()
+    {
+        await using var store = new PoolDeployment(disks: 3, "2+1");
+        await store.StartAsync();
+        await store.PutAsync("large", 600_000);
+        await store.PauseSnapshotsAsync();
+        var database = Path.Join(store.Data, "metadata.db");
+        File.Move(database, database + ".away");
+        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldContain("was deleted or moved");
+        File.Move(database + ".away", database);
+        await store.StopAsync(isClean: true);
+
+        await store.RunAsync(ExitCodes.Success, "fsck");
+        store.Unmount(store.Disks[0]);
+        foreach (var command in new[] { "fsck", "scrub" })
+        {
+            (await store.RunAsync(ExitCodes.DamageFound, command)).ShouldMatch($"(?s)offline disks {store.Disks[0]}.*did not complete");
+        }
     }
 
     [Fact]

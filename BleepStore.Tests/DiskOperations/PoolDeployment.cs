@@ -18,7 +18,7 @@ internal sealed class PoolDeployment : IAsyncDisposable
     private readonly Dictionary<string, byte[]> _objects = new(StringComparer.Ordinal);
     private TestServer? _server;
 
-    public PoolDeployment(int disks, string code)
+    public PoolDeployment(int disks, string code = "")
     {
         Disks = [.. Enumerable.Range(0, disks).Select(index => CreateDirectory($"d{index}"))];
         Settings = new(StringComparer.Ordinal)
@@ -31,6 +31,11 @@ internal sealed class PoolDeployment : IAsyncDisposable
             ["storage.orphan_quarantine"] = "0",
             ["server.buckets.0"] = Bucket,
         };
+        if (code.Length == 0)
+        {
+            Settings.Remove("storage.code");
+        }
+
         foreach (var (index, disk) in Disks.Index())
         {
             Settings[$"storage.disks.{index}"] = disk;

@@ -2,6 +2,7 @@ using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Disks;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Api.Wire.Protocol;
+using BleepStore.Cluster;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 
@@ -22,7 +23,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         new("GET", ListPath, async (_, token) => AdminResponse.Ok(await reporter.ReadAsync(token))),
         Change("", AddAsync),
         Change("/replace", ReplaceAsync),
-        Change("/drain", (request, token) => SetStateAsync(request, store.Pool!.Admin.DrainAsync, token)),
+        Change("/drain", DrainAsync),
         Change("/activate", (request, token) => SetStateAsync(request, store.Pool!.Admin.ActivateAsync, token)),
         Change("/fail", (request, token) => SetStateAsync(request, store.Pool!.Admin.FailAsync, token)),
     ];
@@ -48,6 +49,11 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
             : AdminResponse.Conflict($"{name} matches several disks: {string.Join(", ", matches.Select(disk => $"{disk.Id} ({disk.Location})"))}. Use the ID or node:path."));
     }
 
+    /// <summary>Returns the other node on this host that has an offline disk at a path, or null. An online disk is protected by its lock file.</summary>
+    internal static string? FindOwnerOnThisHost(ClusterSettings cluster, PoolStatus status, string path)
+        => cluster.Others.Where(peer => peer.Host == cluster.Self.Host).Select(peer => peer.Id).FirstOrDefault(node => status.Disks.Any(
+            disk => disk is { State: DiskState.Active or DiskState.Failed, Status.IsOnline: false } && (disk.Status.Node, disk.Status.Path) == (node, path)));
+
     private AdminRoute Change(string path, AdminHandler handler) => new("POST", ListPath + path, async (request, cancellationToken) =>
     {
         try
@@ -71,6 +77,12 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
             return AdminResponse.BadRequest("path must be the absolute path of an empty directory on this server, such as /mnt/d7.");
         }
 
+        if (options.Cluster is { } cluster && FindOwnerOnThisHost(cluster, store.Pool!.Status, DiskDiscovery.Normalize(path)) is { } owner)
+        {
+            return AdminResponse.Conflict($"{path} is the directory of an offline disk of node {owner}, which runs on the same host. "
+                + $"To use a new drive there, run 'bleepstore disk replace' with the --url of node {owner}.");
+        }
+
         var added = await store.Disks!.AddAsync(path, cancellationToken);
         return AdminResponse.Created(await FindAsync(added.Id.ToString(), cancellationToken));
     }
@@ -78,7 +90,13 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     private async ValueTask<AdminResponse> ReplaceAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var name = (await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk;
+
+        // A drive that was swapped within the last second must not count as online.
+        await store.Disks!.RefreshAsync(cancellationToken);
         var disks = (await reporter.ReadAsync(cancellationToken)).Disks;
+
+        // A replaced disk is no longer listed once it has been rebuilt.
+        name = store.Disks.Disks.FirstOrDefault(disk => DiskId.TryParse(name, out var id) && !id.IsNone && disk.Status.Replaces == id)?.Status.Path ?? name;
 
         // Nodes often use the same paths. This request can change only a disk of this node, so a local path takes precedence.
         var local = Array.FindAll(disks, disk => disk.Node == LocalNode && disk.Path == Path.TrimEndingDirectorySeparator(name));
@@ -86,6 +104,12 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         if (old.Node != LocalNode)
         {
             return AdminResponse.Conflict($"{old.Location} is on another node. Send this request to the admin API of node {old.Node}.");
+        }
+
+        if (FindReplacement(old.Path) is { } replacement)
+        {
+            var warning = $"Disk {replacement.Id} has already replaced disk {replacement.Status.Replaces} at {old.Path}. Nothing was changed.";
+            return AdminResponse.Ok(Resolve(disks, replacement.Id.ToString()) with { Warning = warning });
         }
 
         if (IsUnmounted(old))
@@ -99,9 +123,22 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         return AdminResponse.Ok(await FindAsync(added.Id.ToString(), cancellationToken));
     }
 
+    // Finds the result of an earlier replacement, so that an interrupted command can be repeated. If that rebuild is over and another disk is offline, the
+    // operator has more likely mistyped the path.
+    private IDisk? FindReplacement(string path)
+        => store.Disks!.Disks.FirstOrDefault(disk => disk.Status is { IsOnline: true, Replaces.IsNone: false } status && status.Path == path
+            && (store.Pool!.Context.Layout.Map.Find(status.Replaces) is not null || store.Disks.Unusable.IsEmpty));
+
     private bool IsUnmounted(DiskView disk)
         => !disk.Online && DiskId.TryParse(disk.Id, out var id) && store.Pool!.Context.Layout.Map.Find(id) is { Device.Length: > 0 } entry
             && DiskDevice.Of("/") is var root && entry.Device != root && DiskDevice.Of(CanonicalPath.Of(disk.Path)) == root;
+
+    private async ValueTask<AdminResponse> DrainAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        string? warning = null;
+        var response = await SetStateAsync(request, async (id, token) => warning = await store.Pool!.Admin.DrainAsync(id, token), cancellationToken);
+        return response.Body is DiskView disk ? AdminResponse.Ok(disk with { Warning = warning }) : response;
+    }
 
     private async ValueTask<AdminResponse> SetStateAsync(AdminRequest request, Func<DiskId, CancellationToken, ValueTask> change, CancellationToken cancellationToken)
     {

@@ -118,11 +118,17 @@ internal sealed class DiskCommands(CommandBuilder cli)
         return await PrintAsync(parsed, disk, $"{describe(disk)} The repair is complete.");
     }
 
-    private Task<DiskView> ChangeAsync(string action, ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    private async Task<DiskView> ChangeAsync(string action, ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var name = parsed.GetValue(_disk)!;
         var request = new DiskRoutes.DiskRequest(DiskId.TryParse(name, out _) ? name : ToServerPath(client, name));
-        return SendAsync(client, $"/{action}", JsonSerializer.Serialize(request, AdminJson.Default.DiskRequest), cancellationToken);
+        var disk = await SendAsync(client, $"/{action}", JsonSerializer.Serialize(request, AdminJson.Default.DiskRequest), cancellationToken);
+        if (disk.Warning is { } warning)
+        {
+            await cli.Errors.WriteLineAsync($"bleepstore: warning: {DiskTable.Escape(warning)}");
+        }
+
+        return disk;
     }
 
     private Task<int> PrintAsync(ParseResult parsed, DiskView disk, string text)

@@ -19,6 +19,10 @@ internal sealed record DisksView(string? Code, DiskView[] Disks, RedundancyView 
 internal sealed record DiskView(
     string? Id, string? Node, string? Zone, string Path, string? Device, string State, bool Online, string? Problem, long? CapacityBytes, long? AvailableBytes, bool SafeToRemove)
 {
+    /// <summary>What an operator should know about the change that returned this disk, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+
     [JsonIgnore]
     public string Location => Node is null ? Path : $"{Node}:{Path}";
 }

@@ -97,6 +97,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         {
             var pool = await PoolObjectStorage.OpenAsync(all, new MetadataPoolCatalog(metadata, time), settings, hasLegacyBlobs, time, request.CreateLogger(), cancellationToken);
             request.Cluster?.Pool = pool;
+            disks.IsDrained = id => pool.Context.Layout.Map.Find(id)?.State == DiskState.Drained;
             _isOpened = true;
             return pool;
         }

@@ -6,15 +6,15 @@ namespace BleepStore.Tests.Storage.Pool;
 public sealed class PoolChangeTests : PoolTest
 {
     [Theory]
-    [InlineData(".......", "4+2")]
-    [InlineData("......", "2+2")]
-    [InlineData("....", "1+2")]
-    public async Task A_drained_disk_is_empty(string nodes, string codeAfter)
+    [InlineData(".......", "4+2", "^$")]
+    [InlineData("......", "2+2", @"from 4\+2 to 2\+2.*2 times their size instead of 1\.5")]
+    [InlineData("....", "1+2", @"from 2\+2 to 1\+2")]
+    public async Task A_drained_disk_is_empty(string nodes, string codeAfter, string warning)
     {
         await StartAsync(nodes);
         await FillAsync(10);
 
-        await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
+        (await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation) ?? "").ShouldMatch(warning);
         await SettleAsync();
 
         StateOf(Disks[0]).ShouldBe(DiskState.Drained);
@@ -52,6 +52,19 @@ public sealed class PoolChangeTests : PoolTest
         Disks.ForEach(disk => disk.Status = disk.Status with { AvailableBytes = 100 });
 
         (await Should.ThrowAsync<PoolChangeException>(async () => await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation))).Message.ShouldContain("free space");
+    }
+
+    [Fact]
+    public async Task A_drain_that_changes_the_code_needs_space_for_the_conversion()
+    {
+        // The drained disk holds a quarter of the object's size, and the conversion adds another half.
+        await StartAsync("......");
+        await PutAsync("k");
+        Disks.ForEach(disk => disk.Status = disk.Status with { AvailableBytes = Large * 7 / 10 / 5 });
+        (await Should.ThrowAsync<PoolChangeException>(async () => await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation))).Message.ShouldContain("from 4+2 to 2+2");
+
+        Disks.ForEach(disk => disk.Status = disk.Status with { AvailableBytes = Large * 8 / 10 / 5 });
+        await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
     }
 
     [Fact]
@@ -334,6 +347,27 @@ public sealed class PoolChangeTests : PoolTest
         await SettleAsync();
         Disks[0].Shards.Count.ShouldBe(1);
         Pool.Context.ReleaseCutoff = Clock.GetUtcNow();
+        await SettleAsync();
+        Disks[0].Shards.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_starts_while_a_move_is_slow_to_commit_keeps_the_old_shard()
+    {
+        await StartAsync("...");
+        await PutAsync("k", Small);
+        AddDisk();
+        await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
+        await new PoolSurvey(Pool.Context).RunStepAsync(Cancellation);
+        Catalog.BeforeRelocation(() =>
+        {
+            Clock.Advance(TimeSpan.FromMinutes(1));
+            return Task.FromResult(Pool.Context.ReleaseCutoff = Pool.Context.ReleaseClock.GetCutoff());
+        });
+
+        await SettleAsync();
+        (StateOf(Disks[0]), Disks[0].Shards.Count).ShouldBe((DiskState.Drained, 1));
+        Pool.Context.ReleaseCutoff = Pool.Context.ReleaseClock.GetCutoff();
         await SettleAsync();
         Disks[0].Shards.ShouldBeEmpty();
     }

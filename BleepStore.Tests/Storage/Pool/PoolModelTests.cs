@@ -100,7 +100,7 @@ public sealed class PoolModelTests : PoolTest
     {
         try
         {
-            await (IsMember(disk) ? Pool.Admin.DrainAsync(disk.Id, Cancellation) : Pool.Admin.ActivateAsync(disk.Id, Cancellation));
+            await (IsMember(disk) ? Pool.Admin.DrainAsync(disk.Id, Cancellation).AsTask() : Pool.Admin.ActivateAsync(disk.Id, Cancellation).AsTask());
         }
         catch (PoolChangeException e)
         {

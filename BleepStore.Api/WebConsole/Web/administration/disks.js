@@ -3,7 +3,7 @@ import { ask, askText } from '../lib/dialogs.js';
 import { button, fill, h } from '../lib/dom.js';
 import { explain } from '../lib/errors.js';
 import { bytes, count, date, number } from '../lib/format.js';
-import { attempt } from '../lib/notices.js';
+import { attempt, fail } from '../lib/notices.js';
 import { badge, facts, group, panels } from '../panels/panels.js';
 
 const REFRESH_MS = 3000;
@@ -83,7 +83,11 @@ function state(disk) {
 }
 
 function actions(disk, location, send, act) {
-  const change = action => () => send(action, { disk: disk.id ?? location });
+  const change = action => async () => {
+    const changed = await send(action, { disk: disk.id ?? location });
+    if (changed.warning) fail(changed.warning);
+    return changed;
+  };
   const confirmed = (label, action, text) => act(label, location, () => ask({ title: `${label} ${location}?`, text, action: label, send: change(action) }));
   const isMember = disk.state === 'active' || disk.state === 'failed';
   return [
