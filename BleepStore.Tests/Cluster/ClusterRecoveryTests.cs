@@ -1,4 +1,5 @@
 using BleepStore.Api.Server.CommandLine;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Tests.Crash;
 
 namespace BleepStore.Tests.Cluster;
@@ -22,10 +23,12 @@ public sealed class ClusterRecoveryTests
         await crowd.EndAsync();
         await crowd.VerifyAsync(Token);
 
+        var generation = Path.Join(cluster.FolderOf(0), "cluster", "etcd", "generation");
+        var formerEtcd = await ReadEtcdClusterIdAsync(generation);
         (await RunAsync(cluster, "recover")).ExitCode.ShouldBe(ExitCodes.StoreUnavailable, "it is for a machine that is stopped");
         if (!isLogLost)
         {
-            // The last commit before a crash is in etcd's database, but its WAL does not record it as committed.
+            // The last commit before a crash can be in etcd's database although its WAL does not record it as committed.
             (await clients[0].PutAsync("last", [1], Token)).Expect(System.Net.HttpStatusCode.OK);
             await crowd.VerifyAsync(Token);
             await cluster.Servers[0].KillAsync(Token);
@@ -45,6 +48,7 @@ public sealed class ClusterRecoveryTests
 
         (await RunAsync(cluster, "recover")).ExitCode.ShouldBe(ExitCodes.Success);
         await cluster.Servers[0].RestartAsync(Token);
+        (await ReadEtcdClusterIdAsync(generation)).ShouldNotBe(formerEtcd, "an added node must not replay the former etcd's WAL");
         foreach (var client in clients)
             client.Endpoint = cluster.Servers[0].S3Url;
         await crowd.VerifyAsync(Token);
@@ -58,6 +62,12 @@ public sealed class ClusterRecoveryTests
         await crowd.WaitForAsync(20);
         await crowd.EndAsync();
         await crowd.VerifyAsync(Token);
+    }
+
+    private static async Task<ulong> ReadEtcdClusterIdAsync(string generation)
+    {
+        await TestTimeout.UntilAsync(() => File.Exists(generation));
+        return Generation.Parse(await File.ReadAllTextAsync(generation, Token)).ShouldNotBeNull().ClusterId;
     }
 
     private static async Task<(int ExitCode, string Errors)> RunAsync(ThreeNodeCluster cluster, string verb, params string[] arguments)
