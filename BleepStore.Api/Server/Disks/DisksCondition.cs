@@ -3,7 +3,7 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Disks;
 
-/// <summary>Degrades the server while the pool has a problem. It reports only counts, because the problems name paths and the health report is public.</summary>
+/// <summary>Reports the server as degraded while the pool has a problem. The report is public, so it has counts but no paths.</summary>
 internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local) : IHealthCondition
 {
     public string Name => "disks";

@@ -31,7 +31,7 @@ internal static class RedundancyText
 
         if (members.Count(disk => !disk.Status.IsOnline && (disk.State == DiskState.Active || status.IsSurveying || status.Queued.Blobs > 0)) is > 0 and var offline)
         {
-            sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline and must be counted as lost.");
+            sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, so it survives fewer further failures.");
         }
 
         if (status.UnderReplicated.Blobs > 0)

@@ -19,7 +19,7 @@ internal sealed record SavedSnapshot(SnapshotInfo Info, long Bytes, ImmutableArr
 
 /// <summary>
 /// Keeps snapshots of a single node's metadata on the disks of its pool. The data of deleted objects and the old shards of moved blobs are kept
-/// until a newer snapshot exists, so every object in the latest snapshot stays readable. If the pool is too full for a snapshot, nothing is kept.
+/// until a newer snapshot exists, so every object in the latest snapshot stays readable. If the pool is too full for a snapshot, that data is freed.
 /// </summary>
 [SuppressMessage("Usage", "CA2213", Justification = "The semaphore never allocates a wait handle, and the pin ends with the registry.")]
 internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCondition
