@@ -7,6 +7,7 @@ namespace BleepStore.Api.Wire.Xml;
 /// <summary>
 /// A minimal UTF-8 XML writer. It replaces XmlWriter, which would take as long as the metadata query for a listing with 10,000 elements.
 /// Output uses small pooled buffers so that the pool does not retain large arrays. Dispose returns the buffers to the pool.
+/// Element names are not escaped, so the caller must validate any name that comes from a user.
 /// </summary>
 internal sealed class S3XmlWriter : IDisposable
 {
@@ -19,6 +20,9 @@ internal sealed class S3XmlWriter : IDisposable
     // Characters that need escaping. Like AWS, this writes character references even for characters that XML 1.0 forbids.
     private static readonly SearchValues<char> Special = SearchValues.Create(
         [.. "&<>\r\uFFFE\uFFFF", .. Enumerable.Range(0, ' ').Select(code => (char)code).Except(['\t', '\n', '\r'])]);
+
+    // Most text has only these characters, and a search for an ASCII set is several times as fast.
+    private static readonly SearchValues<char> PlainAscii = SearchValues.Create([.. Enumerable.Range(' ', 128 - ' ').Select(code => (char)code).Except("&<>")]);
 
     private readonly List<string> _open = [];
     private readonly List<ReadOnlyMemory<byte>> _full = [];
@@ -78,7 +82,7 @@ internal sealed class S3XmlWriter : IDisposable
     {
         CloseTag();
         Append("<"u8);
-        AppendText(name);
+        AppendPlain(name);
         _open.Add(name);
         _isTagUnclosed = true;
     }
@@ -114,7 +118,7 @@ internal sealed class S3XmlWriter : IDisposable
         }
 
         Append("</"u8);
-        AppendText(name);
+        AppendPlain(name);
         Append(">"u8);
     }
 
@@ -191,7 +195,7 @@ internal sealed class S3XmlWriter : IDisposable
         Append("<"u8);
         Reserve(Encoding.UTF8.GetMaxByteCount(name.Length));
         var start = _length;
-        AppendText(name);
+        AppendPlain(name);
         var tag = _buffer.AsMemory(start, _length - start);
         Append(">"u8);
         return tag;
@@ -218,7 +222,7 @@ internal sealed class S3XmlWriter : IDisposable
 
     private void AppendText(ReadOnlySpan<char> text)
     {
-        while (text.IndexOfAny(Special) is var special and >= 0)
+        while (text.ContainsAnyExcept(PlainAscii) && text.IndexOfAny(Special) is var special and >= 0)
         {
             AppendPlain(text[..special]);
             switch (text[special])
@@ -246,7 +250,8 @@ internal sealed class S3XmlWriter : IDisposable
     private void AppendPlain(ReadOnlySpan<char> text)
     {
         Reserve(Encoding.UTF8.GetMaxByteCount(text.Length));
-        _length += Encoding.UTF8.GetBytes(text, _buffer.AsSpan(_length));
+        var free = _buffer.AsSpan(_length);
+        _length += Ascii.FromUtf16(text, free, out var written) == OperationStatus.Done ? written : Encoding.UTF8.GetBytes(text, free);
     }
 
     private void Append(ReadOnlySpan<byte> bytes)
