@@ -48,6 +48,9 @@ internal sealed class PeerServer : IAsyncDisposable
                 });
             });
         });
+
+        // Run each handler on the thread pool thread that received its data, which saves a thread switch for every buffer.
+        builder.WebHost.UseSockets(static sockets => sockets.UnsafePreferInlineScheduling = true);
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(static _ => new PeerMemoryPool());
         _server = builder.Build();
         _server.Use(PeerTracing.NameSpanAsync);
