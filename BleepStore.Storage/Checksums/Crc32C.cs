@@ -66,6 +66,7 @@ public static class Crc32C
         return Multiply(PowerOfX(secondLength), first) ^ second;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static uint ThreeBlocks(uint register, ref byte first, int block, uint[] shift)
     {
         ref byte second = ref Unsafe.Add(ref first, block);

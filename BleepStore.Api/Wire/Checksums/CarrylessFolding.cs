@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
@@ -33,6 +34,7 @@ internal sealed class CarrylessFolding
     /// <param name="data">At least <see cref="MinimumBytes"/>.</param>
     /// <param name="folded">Receives the 16 bytes, which the caller processes with an initial state of zero.</param>
     /// <returns>The number of bytes consumed. The caller processes the rest.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public int Fold(ulong state, ReadOnlySpan<byte> data, Span<byte> folded)
     {
         Debug.Assert(data.Length >= MinimumBytes, "A message shorter than four lanes cannot be folded.");
@@ -61,6 +63,7 @@ internal sealed class CarrylessFolding
         return next * LaneBytes;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector128<ulong> Shift(Vector128<ulong> lane, Vector128<ulong> distance)
         => Pclmulqdq.CarrylessMultiply(lane, distance, 0x00) ^ Pclmulqdq.CarrylessMultiply(lane, distance, 0x11);
 }

@@ -33,6 +33,7 @@ internal static class Md5Rounds
     /// <param name="state">The state, indexed by <c>word * laneCount + lane</c>.</param>
     /// <param name="blocks">A pointer to each message's next block. The pointers are advanced.</param>
     /// <param name="count">The number of blocks per message.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static unsafe void Run<TLanes>(Span<uint> state, byte** blocks, int count)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
     {
