@@ -4,8 +4,8 @@ namespace BleepStore.Api.Minio.Import;
 
 /// <summary>The result of an IAM import. In a dry run, the lists describe what an import would do.</summary>
 /// <param name="Unchanged">The number of items that already match the archive.</param>
-/// <param name="Notes">Translations and renames that keep the source's permissions.</param>
-/// <param name="Problems">Everything that does not match the source after the import.</param>
+/// <param name="Notes">Adjustments that the import made without changing any permissions, such as renaming a group.</param>
+/// <param name="Problems">The differences from the MinIO server that remain after the import.</param>
 internal sealed record IamImportReport(string[] Created, string[] Updated, string[] Deleted, int Unchanged, string[] Notes, string[] Problems);
 
 /// <summary>The phases of an import, in order. A key is created only after every policy that limits its owner is in place.</summary>
