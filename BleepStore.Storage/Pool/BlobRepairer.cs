@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Repairs, moves or converts one blob: writes the shards that it lacks, and then switches its locator. Nothing is deleted here. Old shards are
-/// handed to <see cref="ShardReleaser"/> in the transaction that switches the locator.
+/// Repairs or moves one blob, or converts it to another erasure code. It writes the shards that the blob lacks, and then replaces the
+/// blob's locator (its stored <see cref="Placement"/>). Nothing is deleted here. The transaction that replaces the locator also queues the
+/// old shards for deletion by <see cref="ShardReleaser"/>.
 /// </summary>
 internal sealed class BlobRepairer(PoolContext pool)
 {
@@ -14,10 +15,14 @@ internal sealed class BlobRepairer(PoolContext pool)
 
     public long ShardsWritten => Interlocked.Read(ref _shardsWritten);
 
-    /// <summary>Background work handles several blobs at once, so that their syncs and commits are batched.</summary>
+    /// <summary>
+    /// Returns the options for background work. That work handles several blobs at once, so that their syncs and commits are batched.
+    /// </summary>
     public static ParallelOptions Concurrency(CancellationToken cancellationToken) => new() { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken };
 
-    /// <summary>Returns false if a repair cannot change anything until a disk returns or gains free space. Performs no I/O.</summary>
+    /// <summary>
+    /// Returns true if a repair can make progress now, or false if it must wait for a disk to return or gain free space. Performs no I/O.
+    /// </summary>
     public static bool CanImprove(PoolLayout layout, Placement placement, long length)
     {
         if (placement.Slots.Any(slot => slot.IsSuspect && layout.IsOnline(slot.Disk)))
@@ -42,7 +47,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         var before = layout.PlacementOf(blob);
         var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
 
-        // If the plan gives up a readable shard, first verify the shards that stay by reading them in full.
+        // Before the plan drops a readable shard, verify the remaining shards by reading them in full.
         var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id)), false);
         if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
             && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
@@ -56,7 +61,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
     }
 
-    /// <summary>Moves one shard of a blob that has all its shards. Returns true if it has moved.</summary>
+    /// <summary>Moves one shard of a blob that has all its shards. Returns true if the shard was moved.</summary>
     public async ValueTask<bool> MoveAsync(BlobId id, Eviction eviction, CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
@@ -76,8 +81,8 @@ internal sealed class BlobRepairer(PoolContext pool)
     }
 
     /// <summary>
-    /// Reads the selected shards, and returns a placement that marks the corrupt and absent ones as suspect and the intact ones as confirmed. Also returns the
-    /// disks whose selected shards could not be checked.
+    /// Reads the selected shards. In the returned placement, the corrupt and absent shards are marked as suspect, and the intact shards are
+    /// not. Also returns the disks whose selected shards could not be checked.
     /// </summary>
     public static async ValueTask<(Placement Placement, HashSet<DiskId> Unreachable)> VerifyAsync(
         PoolLayout layout, StoredBlob blob, Placement placement, Func<Slot, bool> isSelected, CancellationToken cancellationToken)
@@ -101,7 +106,10 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
     }
 
-    /// <summary>Writes the planned shards. Returns the resulting placement, and a placement with the written shards if they cannot be used.</summary>
+    /// <summary>
+    /// Writes the planned shards. Returns the resulting placement as <c>After</c>. If a conversion to another code is incomplete,
+    /// <c>Unused</c> lists the shards that were written for it.
+    /// </summary>
     private async ValueTask<(Placement After, Placement? Unused)> RebuildAsync(
         PoolLayout layout, StoredBlob blob, Placement source, RepairPlan plan, bool areKeepersIntact, CancellationToken cancellationToken)
     {

@@ -36,7 +36,10 @@ internal static class BlobScans
         }
     }
 
-    /// <summary>Delays blobs so that their lengths stay within <see cref="PoolOptions.RepairBytesPerSecond"/>, after a burst of one second.</summary>
+    /// <summary>
+    /// Yields the blobs at a rate of at most <see cref="PoolOptions.RepairBytesPerSecond"/>. One second's worth of data may pass in an
+    /// initial burst.
+    /// </summary>
     public static async IAsyncEnumerable<StoredBlob> ThrottleAsync(this PoolContext pool, IAsyncEnumerable<StoredBlob> blobs, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (started, bytes, rate) = (pool.Time.GetTimestamp(), 0.0, pool.Options.RepairBytesPerSecond);

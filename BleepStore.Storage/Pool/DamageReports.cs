@@ -4,7 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Records corrupt and absent shards by marking them as suspect (possibly damaged) in their blob's locator. Committing that locator queues the blob for repair.
+/// Records corrupt and absent shards by marking them as suspect (possibly damaged) in their blob's locator (its stored
+/// <see cref="Placement"/>). Committing that locator queues the blob for repair.
 /// </summary>
 internal sealed partial class DamageReports(PoolContext pool)
 {

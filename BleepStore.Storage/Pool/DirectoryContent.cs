@@ -3,7 +3,7 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>What a directory that should be a disk contains. Reading it changes nothing.</summary>
+/// <summary>Describes the content of a directory that is expected to be a disk. Reading the directory does not modify it.</summary>
 /// <param name="RealPath">The directory's path without symbolic links.</param>
 internal sealed record DirectoryContent(string RealPath)
 {
@@ -13,7 +13,7 @@ internal sealed record DirectoryContent(string RealPath)
 
     public bool IsMissing { get; init; }
 
-    /// <summary>The reason why the directory neither is nor can become a disk, or null.</summary>
+    /// <summary>The reason why the directory is unusable. Null if the directory is a disk or can become one.</summary>
     public string? Problem { get; init; }
 
     public static DirectoryContent Read(IFileSystem fileSystem, string path, string storeId)

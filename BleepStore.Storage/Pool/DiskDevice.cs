@@ -5,7 +5,10 @@ internal static class DiskDevice
 {
     private const string MountTable = "/proc/self/mountinfo";
 
-    /// <summary>Returns the same text for all directories of one file system, and of the partitions of one drive.</summary>
+    /// <summary>
+    /// Returns a device identifier. Directories have the same identifier if they are on the same file system, or on partitions of the same
+    /// drive.
+    /// </summary>
     /// <param name="path">An absolute path without symbolic links.</param>
     public static string Of(string path)
     {

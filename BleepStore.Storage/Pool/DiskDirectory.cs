@@ -2,7 +2,9 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>A directory in which a node expects a disk. It has its own thread, so that a hung directory delays no other.</summary>
+/// <summary>
+/// A directory in which a node expects a disk. It has its own thread, so that a hung directory does not delay the other directories.
+/// </summary>
 internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSettings settings) : IDisposable
 {
     public const string NotResponding = "The directory does not respond.";
@@ -29,7 +31,7 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
     /// <summary>If the directory holds a copy of another disk, the ID of that disk. The copy stays unused even if the original goes offline.</summary>
     public DiskId CopyOf { get; set; }
 
-    /// <summary>The latest probe, which may still be running.</summary>
+    /// <summary>The latest probe (periodic health check), which may still be running.</summary>
     public Task Probe { get; set; } = Task.CompletedTask;
 
     /// <summary>Delays the reopening of a disk that keeps returning errors.</summary>
@@ -59,7 +61,10 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
 
     public void Dispose() => _thread.Dispose();
 
-    /// <summary>Counts the probes that a failed disk must wait. The wait grows with each failure, until the disk has worked for a long time.</summary>
+    /// <summary>
+    /// Tracks how many probes (periodic health checks) a failed disk must wait before it is reopened. The wait grows with each failure, and
+    /// is reset after the disk has worked for a long time.
+    /// </summary>
     internal sealed class ReopenBackoff
     {
         private const int FirstWait = 5;

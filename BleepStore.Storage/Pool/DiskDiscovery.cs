@@ -5,7 +5,10 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Finds and opens a node's disks at startup, in the configured directories and in those that the node remembers.</summary>
+/// <summary>
+/// Finds and opens a node's disks at startup. It searches the configured directories and the directories that are recorded in
+/// <see cref="KnownDisks"/>.
+/// </summary>
 internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<KnownDisk> remembered, DiskMounts mounts)
 {
     /// <summary>Returns the disks that the node has used for this store.</summary>
@@ -107,7 +110,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     private async Task InitializeAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
     {
-        // A missing parent directory suggests a mistyped path. The default directory of a cluster node is created like that of any other server.
+        // A missing parent directory suggests a mistyped path. If a node has only one directory, such as the default directory of a cluster
+        // node, that directory is created with its parents, as on any other server.
         var unusable = mounts.Directories
             .Where(directory => directory.Content.Problem is not null)
             .Where(directory => !directory.Content.IsMissing || (mounts.Directories.Length > 1 && !Directory.Exists(Path.GetDirectoryName(directory.Path))))
@@ -124,12 +128,12 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         }
     }
 
-    /// <summary>Makes an examined directory a disk. Blocks the calling thread.</summary>
+    /// <summary>Initializes a directory as a disk. The directory must have been examined. Blocks the calling thread.</summary>
     public static void Initialize(DiskDirectory directory, DiskId replaces)
     {
         directory.FileSystem.CreateDirectory(directory.Path);
 
-        // The lock keeps this from converting the directory of a running server.
+        // The lock prevents the conversion of a directory that a running server is using.
         using (directory.FileSystem.Lock(Path.Join(directory.Path, StorageRoot.LockFileName)))
         {
             if (directory.Examine() is { Identity: null, Problem: null } content)
@@ -143,7 +147,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     private async Task OpenAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
     {
-        // Of several directories with the same ID, the original is the one that was used last.
+        // If several directories have the same disk ID, the most recently used directory counts as the original.
         var groups = mounts.Directories
             .OrderByDescending(directory => directory.Content.Store?.HighestBoot)
             .ThenByDescending(directory => known.Any(disk => disk.Path == directory.Path && disk.Id == directory.Content.Identity?.Id))

@@ -4,7 +4,9 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Writes one shard to a separate file. The source is read on the caller's side, so a slow source occupies none of the disk's threads.</summary>
+/// <summary>
+/// Writes one shard to a separate file. The source is read outside the disk's threads, so a slow source does not occupy them.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "WriteAsync releases the file and the buffer.")]
 internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length, ICrashPoints crashPoints)
 {

@@ -31,7 +31,8 @@ internal sealed record KnownDisks(int Format, string StoreId, ImmutableArray<Kno
 
     public void Write(IFileSystem fileSystem, string path)
     {
-        // A disk inside the data directory moves with it, and a copy of the data directory must not use the original's disk.
+        // Store a relative path for a disk inside the data directory. If the data directory is moved or copied, the path then points into
+        // the new location, not to the original disk.
         var directory = Path.GetDirectoryName(path)!;
         fileSystem.CreateDirectory(directory);
         DiskFiles.Write(fileSystem, path, WithPaths(disk => DiskDevice.Contains(directory, disk) ? Path.GetRelativePath(directory, disk) : disk), DiskJson.Default.KnownDisks);

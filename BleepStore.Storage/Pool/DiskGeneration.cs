@@ -6,8 +6,8 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// A counter on a disk that increases while the disk receives shards. Cluster nodes record it in the metadata. A disk whose counter is lower than the
-/// recorded one was restored from a snapshot, and lacks shards that it once confirmed.
+/// A counter on a disk that increases while the disk receives shards. Cluster nodes record it in the metadata. A disk whose counter is
+/// lower than the recorded value has been restored from a snapshot, and lacks shards whose writes it had acknowledged.
 /// </summary>
 internal sealed class DiskGeneration
 {
@@ -15,7 +15,8 @@ internal sealed class DiskGeneration
 
     private const int FileLength = 17;
 
-    // The counter keeps increasing for a few probes after a write. It is then usually past a snapshot before the first shard that the snapshot lacks arrives.
+    // The counter keeps increasing for a few probes (periodic health checks) after a write. If a snapshot of the disk is taken, the counter
+    // then usually exceeds the snapshot's value before the next shard arrives.
     private const int ProbesAfterWrite = 5;
 
     private readonly StorageRoot _root;
@@ -39,10 +40,14 @@ internal sealed class DiskGeneration
     /// <inheritdoc cref="ILocalDisk.IsChecked"/>
     public bool IsChecked => Volatile.Read(ref _floor) >= 0;
 
-    /// <summary>Lets the counter increase, starting above <paramref name="recorded"/>. Until then it keeps its value, so a crash does not hide a rollback.</summary>
+    /// <summary>
+    /// Lets the counter increase, starting above <paramref name="recorded"/>. The counter does not change before this call. If the process
+    /// crashes while it checks a restored disk, the next start therefore still detects the restore.
+    /// </summary>
     public void MarkChecked(long recorded)
     {
-        // A snapshot from an earlier server start may hold a value that was never recorded. The boot number keeps all new values above it.
+        // A snapshot from an earlier server start may hold a value that was never recorded. The boot number increases with every server
+        // start, so it keeps all new values above that value.
         Volatile.Write(ref _floor, Math.Max(recorded, (long)(_root.Boot ?? 0) << 32));
         OnWritten();
     }
@@ -74,7 +79,8 @@ internal sealed class DiskGeneration
         }
     }
 
-    // The file starts in a subdirectory, so that it is never created in the empty mount point of a disk that was just unmounted.
+    // Create the file in a subdirectory, and then move it. If the disk was just unmounted, this fails instead of creating the file in the
+    // empty mount point.
     private IStorageFile Create(string temporaryPath)
     {
         var files = _root.FileSystem;

@@ -53,7 +53,7 @@ internal sealed class DiskHealth
         }
     }
 
-    /// <summary>Counts a probe. Returns the age of the oldest running call in probe intervals.</summary>
+    /// <summary>Counts a probe (a periodic health check). Returns the age of the oldest running call in probe intervals.</summary>
     public long CountProbe()
     {
         lock (_lock)
@@ -78,7 +78,10 @@ internal sealed class DiskHealth
         }
     }
 
-    /// <summary>Rejects all further calls and releases the operations that wait for the disk. The first reason is kept.</summary>
+    /// <summary>
+    /// Rejects all further calls and cancels the operations that are waiting for the disk. If the disk has already failed, the earlier
+    /// reason is kept.
+    /// </summary>
     public void Fail(string problem, bool hasIoErrors = false)
     {
         lock (_lock)

@@ -11,7 +11,7 @@ internal sealed record DiskIdentity(int Format, DiskId Id, bool HasLegacyBlobs, 
 {
     public const string FileName = "disk.json";
 
-    /// <summary>Returns null if the directory has no identity.</summary>
+    /// <summary>Reads the file. Returns null if it does not exist.</summary>
     /// <exception cref="InvalidDataException">The file is corrupt or from a newer release.</exception>
     public static DiskIdentity? Read(IFileSystem fileSystem, string directory) => DiskFiles.Read(fileSystem, Path.Join(directory, FileName), DiskJson.Default.DiskIdentity);
 

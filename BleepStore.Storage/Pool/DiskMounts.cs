@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Matches a node's directories with its disks by the IDs that the directories contain, and opens the disks. Methods that take a directory block,
-/// and must run on that directory's thread.
+/// Opens a node's disks. The disk ID stored in each directory determines which disk the directory holds. Methods with a directory parameter
+/// are blocking, and must run on that directory's thread.
 /// </summary>
 internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<KnownDisk> remembered)
 {
@@ -74,7 +74,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     }
 
     /// <summary>Opens the disk in a directory that has been examined, or records why that is not possible.</summary>
-    /// <returns>The exception that prevented it, if any.</returns>
+    /// <returns>The exception that was thrown while the disk was opened, if any.</returns>
     public Exception? TryOpen(DiskDirectory directory)
     {
         if ((FindProblem(directory) ?? Reserve(directory)) is { } problem)
@@ -110,7 +110,9 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         }
     }
 
-    /// <summary>Records this server start on an open disk, which allows writes. Fails the disk if that is not possible.</summary>
+    /// <summary>
+    /// Records this server start on an open disk, which allows writes. Marks the disk as failed if the start cannot be recorded.
+    /// </summary>
     public void Claim(DiskDirectory directory)
     {
         if (directory is not { IsOnline: true, Disk.Id: var id, Session: { Root: { Boot: null } root } session } || Boot == 0)
@@ -141,7 +143,10 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     }
 
     /// <summary>Durably records the disks and their directories, if they have changed.</summary>
-    /// <param name="added">A disk to record before it is opened, because it may receive shards at once. It replaces the disk at its path.</param>
+    /// <param name="added">
+    /// A new disk that is not open yet. It is recorded first, because it may receive shards as soon as it is open. It replaces any recorded
+    /// disk with the same path.
+    /// </param>
     public void Save(KnownDisk? added = null)
     {
         lock (_saveLock)

@@ -3,7 +3,10 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Reads a range of a shard on its disk's threads. The data passes through a private buffer, because a blocked read can return at any later time.</summary>
+/// <summary>
+/// Reads a range of a shard on its disk's threads. The data passes through a private buffer, because a blocked read can still complete
+/// after the caller has stopped waiting and reused its own buffer.
+/// </summary>
 internal sealed class DiskReadStream : ReadOnlyStream
 {
     /// <summary>Large enough to amortize the switch between threads.</summary>

@@ -1,6 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Updates the pool map from what the online disks report. Every node does this, so the result must not depend on which node runs it.</summary>
+/// <summary>
+/// Updates the <see cref="PoolMap"/> from what the online disks report. Every node does this, so the result must not depend on which node
+/// runs it.
+/// </summary>
 internal static class DiskRegistration
 {
     /// <summary>Returns the updated map, or <paramref name="map"/> itself if it is up to date.</summary>

@@ -6,8 +6,8 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// A disk from the time it is opened until it fails. All file calls run on the session's own threads. A caller stops waiting when the disk fails,
-/// so the calls must use only memory that the caller does not reuse.
+/// Represents a disk from the time it is opened until it fails. All file calls run on the session's own threads. When the disk fails,
+/// callers stop waiting although their calls may still be running. A call must therefore not use memory that its caller may reuse.
 /// </summary>
 #pragma warning disable CA1001 // Closing the session stops the threads.
 internal sealed class DiskSession
@@ -70,7 +70,7 @@ internal sealed class DiskSession
         }
     }
 
-    /// <summary>Returns a new path that is cleaned up when the disk is next opened.</summary>
+    /// <summary>Returns a new temporary path. A file that is left at this path is deleted when the disk is next opened.</summary>
     public string NextTemporaryPath() => Path.Join(Root.Temporary, string.Create(CultureInfo.InvariantCulture, $"{Interlocked.Increment(ref _temporaryFiles):x16}.shard"));
 
     /// <summary>Queues file calls. Pass the result to <see cref="WaitAsync"/>.</summary>
@@ -114,8 +114,8 @@ internal sealed class DiskSession
         await EnqueueAsync(cleanUp).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Admits a write of the given size. Pass the size to <see cref="DiskSpaceBudget.Settle"/> afterward.</summary>
-    /// <exception cref="StorageFullException">The write would use the reserved space.</exception>
+    /// <summary>Reserves space for a write of the given size. Pass the size to <see cref="DiskSpaceBudget.Settle"/> afterward.</summary>
+    /// <exception cref="StorageFullException">The write would leave less than the minimum free space.</exception>
     public async ValueTask AdmitAsync(long bytes, CancellationToken cancellationToken)
     {
         if (Space.TryAdmit(bytes))
@@ -123,7 +123,7 @@ internal sealed class DiskSession
             return;
         }
 
-        // Admitted writes may have failed or been deleted, so measure again before rejecting.
+        // Earlier writes may have failed, or their files may have been deleted. Measure the free space again before rejecting this write.
         await RunAsync(Measure, cancellationToken);
         if (!Space.TryAdmit(bytes))
         {
@@ -131,7 +131,9 @@ internal sealed class DiskSession
         }
     }
 
-    /// <summary>Fails the disk if it was unmounted or no longer accepts writes, and measures its free space. Blocks the calling thread.</summary>
+    /// <summary>
+    /// Measures the disk's free space. Marks the disk as failed if it was unmounted or no longer accepts writes. Blocks the calling thread.
+    /// </summary>
     public void Probe()
     {
         try
@@ -160,7 +162,7 @@ internal sealed class DiskSession
     {
         if (Health.Problem is not null)
         {
-            // A late call must not change the directory after the next session has recovered it.
+            // Wait for the running calls. A call could otherwise change the directory after the next session has recovered it.
             await Health.Stopped;
         }
 
@@ -188,7 +190,7 @@ internal sealed class DiskSession
         }
         catch (ObjectDisposedException)
         {
-            // The session is closed, so every file call except closing a file throws without touching the disk.
+            // The session is closed, so the calls can only close files. Every other file call throws without touching the disk.
             return Task.Run(calls, CancellationToken.None);
         }
     }

@@ -1,6 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Keeps a disk's free space above its reserve by counting the writes that were admitted since the last measurement. Thread-safe.</summary>
+/// <summary>
+/// Keeps a disk's free space above a minimum (the reserve). To do so, it counts the bytes of the writes that it has admitted since the free
+/// space was last measured. Thread-safe.
+/// </summary>
 /// <param name="device">The counters of the disk's device, which all directories on that device share.</param>
 /// <param name="minFree">The reserve in bytes, or null for the larger of 1 GiB and 2% of the disk.</param>
 internal sealed class DiskSpaceBudget(DiskSpaceBudget.Counters device, long? minFree)

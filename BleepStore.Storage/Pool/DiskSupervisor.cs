@@ -3,17 +3,20 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Changes the states of disks: gives up disks that stay offline or whose node has left, and completes drains.</summary>
+/// <summary>
+/// Changes the states of disks. It starts the rebuild of a disk that stays offline or whose node has left the cluster, and it completes
+/// drains.
+/// </summary>
 internal sealed partial class DiskSupervisor(PoolContext pool)
 {
     private const int PageSize = 256;
 
-    // A node's list of members can be briefly incomplete while it joins.
+    // While a node joins the cluster, its list of members can be briefly incomplete.
     private static readonly TimeSpan DepartureDelay = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentDictionary<DiskId, long> _offlineSince = new();
 
-    /// <summary>Returns the time for which this process has seen a disk offline, or null if it is online.</summary>
+    /// <summary>Returns how long this process has seen a disk offline, or null if it is online.</summary>
     public TimeSpan? OfflineFor(DiskId disk) => _offlineSince.TryGetValue(disk, out var since) ? pool.Time.GetElapsedTime(since) : null;
 
     /// <summary>Notes and logs which disks have gone offline or returned.</summary>
@@ -47,8 +50,8 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             await ChangeAsync(entry, DiskRegistration.Retire(entry), cancellationToken);
         }
 
-        // Give up no disk while many failure domains are offline. The network is then the likely cause, and most blobs on the offline disks could not be
-        // rebuilt anyway.
+        // Do not mark any disk as failed while many failure domains are offline. The network is then the likely cause, and most blobs on
+        // the offline disks could not be rebuilt anyway.
         var offline = layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).ToList();
         var replicas = layout.Code.Replicas;
         if (offline.Count == 0 || offline.DistinctBy(layout.Domains.DomainOf, StringComparer.Ordinal).Count() > replicas.Parity
@@ -64,7 +67,10 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         }
     }
 
-    /// <summary>Marks the draining disks that no blob needs as drained, and forgets drained disks that are gone. Reads the whole repair queue.</summary>
+    /// <summary>
+    /// Marks a draining disk as drained once no blob needs it. Removes a drained disk from the pool map if it will not return. Reads the
+    /// whole repair queue.
+    /// </summary>
     public async ValueTask CompleteDrainsAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
@@ -73,7 +79,8 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             return;
         }
 
-        // The survey checks every blob after a change to the pool map. Once it has finished, every blob with a shard on a draining disk is in the repair queue.
+        // PoolSurvey checks every blob after a change to the pool map. Once it has finished, every blob with a shard on a draining disk is
+        // in the repair queue.
         var needed = await pool.ListRepairsAsync(cancellationToken)
             .SelectMany(blob => layout.PlacementOf(blob).Slots.Select(slot => slot.Disk)).ToHashSetAsync(cancellationToken: cancellationToken);
         foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsMember))

@@ -11,12 +11,15 @@ internal readonly record struct ErasureCode(int Data, int Parity)
     public const int MaxData = 16;
     public const int MaxParity = 6;
 
-    /// <summary>The largest blob that is replicated instead of split. Splitting it would add more I/O operations than the saved space is worth.</summary>
+    /// <summary>
+    /// The size of the largest blob that is replicated instead of split. For such small blobs, the saved space does not justify the
+    /// additional I/O operations.
+    /// </summary>
     public const int ReplicationThreshold = 256 * 1024;
 
     public int Width => Data + Parity;
 
-    /// <summary>The replicating code that survives as many lost disks as this one.</summary>
+    /// <summary>The code that stores full replicas and survives as many lost disks as this code.</summary>
     public ErasureCode Replicas => new(1, Parity);
 
     public static bool TryParse(ReadOnlySpan<char> text, out ErasureCode code)

@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Groups disks into failure domains, the sets of disks that can fail together, and decides which codes they can hold. A domain is a zone if
-/// there are three zones, otherwise a node if there are several nodes, otherwise a device if there are three devices, otherwise a disk.
+/// Groups disks into failure domains, and decides which erasure codes the domains can hold. A failure domain is a set of disks that can
+/// fail together. With at least three zones, each zone is a domain. Otherwise, with several nodes, each node is a domain. On a single node,
+/// each device is a domain if there are at least three devices. In all other cases, each disk is a domain.
 /// </summary>
 internal sealed class FailureDomains
 {
@@ -40,14 +41,19 @@ internal sealed class FailureDomains
     /// <summary>The configured code if it fits, otherwise the best default.</summary>
     public ErasureCode Code { get; }
 
-    /// <summary>True if every blob must have a shard in both zones, although the domains are nodes.</summary>
+    /// <summary>
+    /// True if there are exactly two zones. The domains are then nodes, but every blob must also have a shard in each zone.
+    /// </summary>
     public bool HasTwoZones { get; }
 
     public static string ZoneOf(DiskEntry disk) => disk.Zone ?? $" {disk.Node}";
 
     public string DomainOf(DiskEntry disk) => _domainOf(disk);
 
-    /// <summary>Returns true if the code can be placed so that it survives the loss of any domain, or has no parity and enough disks.</summary>
+    /// <summary>
+    /// Returns true if there are enough disks for the code, and its shards can be placed so that a blob survives the loss of any one
+    /// domain. A code without parity only needs enough disks.
+    /// </summary>
     public bool Fits(ErasureCode code) => _members.Length >= code.Width && (code.Parity == 0 || MaxShardsPerDomain(code) <= code.Parity);
 
     /// <summary>Returns the lowest limit of shards per domain that leaves room for all shards of a blob.</summary>

@@ -33,7 +33,8 @@ internal sealed record DiskStatus(string Node, string Path)
     public bool HasLegacyBlobs { get; init; }
 
     /// <summary>
-    /// The old disk that this disk replaced in the same directory, if known. The pool gives up the old disk without waiting for it to return.
+    /// The old disk that this disk replaced in the same directory, if known. The pool rebuilds the old disk's shards without waiting for
+    /// that disk to return.
     /// </summary>
     public DiskId Replaces { get; init; }
 
@@ -54,7 +55,9 @@ internal interface IDisk
     /// <summary>Returns at once, without I/O.</summary>
     DiskStatus Status { get; }
 
-    /// <summary>Durably stores a shard and returns its <see cref="Shard.Locator"/>. Nothing is stored unless the content ends without an error.</summary>
+    /// <summary>
+    /// Durably stores a shard and returns its <see cref="Shard.Locator"/>. If reading the content fails, nothing is stored.
+    /// </summary>
     /// <param name="length">The shard's length, or null if unknown.</param>
     /// <param name="isRepair">True if the shard may already exist. An existing file is then replaced after the new one is synced.</param>
     /// <exception cref="StorageFullException">The shard would use the reserved space.</exception>
@@ -85,13 +88,14 @@ internal interface ILocalDisk : IDisk
     void MarkChecked(long generation, long recorded);
 
     /// <summary>
-    /// Makes <see cref="IDisk.VerifyAsync"/> and repair writes of a shard wait until the result is disposed. Deletion does not wait. The holder can
-    /// therefore check that a shard is surplus and delete it, without a repair relying on the shard in between.
+    /// Makes <see cref="IDisk.VerifyAsync"/> and repair writes of a shard wait until the result is disposed. Deletion does not wait. The
+    /// lock's holder can therefore check that a shard is no longer needed and then delete it. No repair can start to rely on the shard
+    /// between these two steps.
     /// </summary>
     ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken);
 }
 
-/// <summary>The disks that this process can reach or has reached. It owns them.</summary>
+/// <summary>The disks that this process can reach now or has reached before. The set owns and disposes them.</summary>
 internal interface IDiskSet : IAsyncDisposable
 {
     /// <summary>A snapshot that includes offline disks whose IDs are known. The same array is returned until a disk is added or removed.</summary>

@@ -3,7 +3,10 @@ using System.Collections.Immutable;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>What the metadata records about a blob.</summary>
-/// <param name="IsOwned">True if the blob has an owner row, which exists from the blob's commit until its garbage collection.</param>
+/// <param name="IsOwned">
+/// True if the blob has an owner row, the metadata row that maps a blob ID to its object version or part. That row exists from the blob's
+/// commit until its garbage collection.
+/// </param>
 /// <param name="Blob">The blob's current location, or null if no version or part uses it. Its length is that of the stored data.</param>
 internal readonly record struct CatalogEntry(bool IsOwned, StoredBlob? Blob);
 
@@ -18,8 +21,9 @@ internal interface IPoolCatalog
     ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Compares and swaps the pool map. The map's epoch increases with every change that can require blobs to move. Once this method returns true, committing a
-    /// locator with a different epoch queues its blob for repair, and every blob committed earlier is visible to <see cref="ListBlobsAsync"/>.
+    /// Compares and swaps the pool map. The map's epoch increases with every change that can require blobs to move. After this method has
+    /// returned true, two guarantees hold. A blob whose locator is committed with a different epoch is queued for repair. Every blob that
+    /// was committed earlier is visible to <see cref="ListBlobsAsync"/>.
     /// </summary>
     ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken);
 
@@ -31,13 +35,16 @@ internal interface IPoolCatalog
 
     ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken);
 
-    /// <summary>Examines up to <paramref name="limit"/> owner rows and returns the blobs that are in use. The cursor is null after the last page.</summary>
+    /// <summary>
+    /// Examines up to <paramref name="limit"/> blobs and returns those that are in use. The cursor is null after the last page.
+    /// </summary>
     ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Replaces a blob's locator, sets its backend to the pool and queues the shard deletions in <paramref name="releases"/>, in one transaction. The blob is
-    /// removed from the repair queue if the new locator has the current epoch, and is added to the queue otherwise. Returns false and changes nothing if the
-    /// blob is not in use, or if its backend or locator differs from <paramref name="expected"/>.
+    /// Replaces a blob's locator (its stored <see cref="Placement"/>) and sets its backend to the pool. The same transaction queues the
+    /// shard deletions in <paramref name="releases"/>. The blob is removed from the repair queue if the new locator has the current epoch,
+    /// and is added to the queue otherwise. Returns false and changes nothing if the blob is not in use, or if its backend or locator
+    /// differs from <paramref name="expected"/>.
     /// </summary>
     ValueTask<bool> RelocateAsync(StoredBlob expected, string locator, ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
 
@@ -52,6 +59,6 @@ internal interface IPoolCatalog
 
     ValueTask<ImmutableArray<ShardRelease>> ListReleasesAsync(DiskId disk, Shard? after, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Removes queued shard deletions, except those that have been queued again with another time.</summary>
+    /// <summary>Removes queued shard deletions, but keeps any that have since been queued again with a different time.</summary>
     ValueTask RemoveReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
 }

@@ -177,7 +177,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             }
             catch (DirectoryNotFoundException)
             {
-                // The directory's shards are gone, unless the final check finds the disk unmounted.
+                // Either the directory's shards are gone or the disk was unmounted. The mount check after the listing detects the second
+                // case.
             }
         }
     }
@@ -253,7 +254,9 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         => _locks.TryGetValue(shard, out var held) ? held.Task.WaitAsync(cancellationToken) : Task.CompletedTask;
 
     /// <summary>The fields that change together when the disk is opened or lost.</summary>
-    /// <param name="Problem">Null if the session decides whether the disk is online.</param>
+    /// <param name="Problem">
+    /// The reason why the disk is offline. If null, the session's health determines whether the disk is online.
+    /// </param>
     private sealed record State(KnownDisk Place, DiskId Replaces, DiskSession? Session, string? Problem);
 
     private sealed class ShardLock(ConcurrentDictionary<BlobId, ShardLock> locks, BlobId shard) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable

@@ -35,7 +35,9 @@ internal sealed class LocalDiskSet : IDiskSet
     /// <summary>The latest server start that an online disk has recorded, or 0 if all disks are new.</summary>
     public uint HighestBoot => _mounts.Directories.Max(directory => directory.Session?.Root.HighestBoot) ?? 0;
 
-    /// <summary>Returns true if no blob needs a disk. Unless such a disk is configured, the node forgets it when it goes offline.</summary>
+    /// <summary>
+    /// Returns true if no blob needs a disk. When such a disk goes offline, the node forgets it, unless the configuration lists it.
+    /// </summary>
     public Func<DiskId, bool> IsDrained { get; set; } = static _ => false;
 
     /// <summary>Locks and opens the node's disks. Call <see cref="ClaimAsync"/> before the first write.</summary>
@@ -64,7 +66,7 @@ internal sealed class LocalDiskSet : IDiskSet
         return set;
     }
 
-    /// <summary>Durably records a server start on every online disk, and on each other disk when it returns.</summary>
+    /// <summary>Durably records a server start on every online disk. An offline disk records it when it returns.</summary>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/>.</param>
     /// <exception cref="StorageUnavailableException">No disk is writable.</exception>
     public async ValueTask ClaimAsync(uint boot, CancellationToken cancellationToken)
@@ -110,7 +112,9 @@ internal sealed class LocalDiskSet : IDiskSet
         return Task.WhenAll(started);
     }
 
-    /// <summary>Takes the disks offline that were unmounted or failed since their last probe. Waits for a hung disk only for a limited time.</summary>
+    /// <summary>
+    /// Takes a disk offline if it was unmounted or has failed since its last probe. Waits for a hung disk only for a limited time.
+    /// </summary>
     public Task RefreshAsync(CancellationToken cancellationToken)
         => Task.WhenAll(_mounts.Directories.Where(directory => directory.IsOnline).Select(directory => directory.TryRunAsync(static open => open.Session?.Probe(), cancellationToken)));
 
@@ -235,7 +239,8 @@ internal sealed class LocalDiskSet : IDiskSet
         _mounts.TrySave();
     }
 
-    // The directory would otherwise count as unusable, and this node would take over a disk that another node on the same host creates there.
+    // Forgets drained, offline disks that the configuration does not list. Their directories would otherwise be reported as unusable. Also,
+    // if another node on the same host created a disk in such a directory, this node would take that disk over.
     private void ForgetRemovedDisks()
     {
         if (!_changes.Wait(0, CancellationToken.None))

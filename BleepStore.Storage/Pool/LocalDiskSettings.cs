@@ -32,7 +32,10 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
 
     public string? Zone { get; init; }
 
-    /// <summary>True if no shard can be on this node yet, so that empty directories become disks. Every configured directory must then be usable.</summary>
+    /// <summary>
+    /// True if this node cannot hold any shards yet. Empty directories are then initialized as disks. Every configured directory must then
+    /// be usable.
+    /// </summary>
     public bool IsFirstStart { get; init; }
 
     /// <summary>True if a node that has lost all its disks may start with new ones.</summary>
@@ -51,7 +54,9 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
 
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The number of probes after which a file call that has not returned takes its disk offline.</summary>
+    /// <summary>
+    /// A disk is taken offline if one of its file calls has not returned after this many probes (periodic health checks).
+    /// </summary>
     public int StallProbes { get; init; } = 30;
 
     /// <summary>The time for which startup, shutdown and operators' commands wait for a directory.</summary>

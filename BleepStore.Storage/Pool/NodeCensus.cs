@@ -37,7 +37,8 @@ internal sealed class NodeCensus(PoolLayout layout)
     /// <param name="current">The latest layout.</param>
     public ImmutableDictionary<string, NodeShards> Describe(PoolLayout current)
     {
-        // A blob outside the queue has all its shards, on active disks. It survives the loss of one node only if the other nodes' disks are online.
+        // A blob that is not in the repair queue has all its shards, on active disks. It survives the loss of one node only if the other
+        // nodes' disks are online.
         var isComplete = layout.Map.IsSurveyed && layout.Map.Epoch == current.Map.Epoch && current.Domains.GetTolerance().Nodes > 0;
         var offline = current.Map.Disks.Where(entry => entry.State == DiskState.Active && !current.IsOnline(entry.Id)).Select(entry => entry.Node).ToList();
         return _nodes.ToImmutableDictionary(

@@ -29,8 +29,9 @@ internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
     public const string BackendName = "pool";
 
     /// <summary>
-    /// The epoch of the pool map that the placement satisfies, or 0 if the blob needs repair. The map's epoch increases with every change that can require
-    /// blobs to move. The metadata queues a repair whenever a locator is committed with an epoch other than the current one.
+    /// The epoch of the pool map that the placement satisfies, or 0 if the blob needs repair. The map's epoch increases with every change
+    /// that can require blobs to move. The metadata store queues a repair whenever a locator is committed with an epoch other than the
+    /// current one.
     /// </summary>
     public long Epoch { get; init; }
 
@@ -71,7 +72,7 @@ internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
     public IEnumerable<(DiskId Disk, Shard Shard)> ListShards(BlobId blob, long blobLength)
         => Enumerable.Range(0, Slots.Length).Where(index => !Slots[index].IsMissing).Select(index => (Slots[index].Disk, ShardAt(index, blob, blobLength)));
 
-    /// <summary>Returns the slot that names a shard on a disk, or -1.</summary>
+    /// <summary>Returns the index of the slot that refers to the given shard on the given disk, or -1.</summary>
     public int IndexOf(DiskId disk, Shard shard)
         => Enumerable.Range(0, Slots.Length).FirstOrDefault(
             index => Slots[index].Disk == disk && Slots[index].Locator == shard.Locator && Shard.IdOf(shard.Blob, Code, index) == shard.Id, -1);

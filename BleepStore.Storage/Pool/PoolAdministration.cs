@@ -48,7 +48,10 @@ internal sealed class PoolAdministration(PoolContext pool)
             },
             cancellationToken);
 
-    /// <summary>Drains all disks of a node, even if the code must shrink. Returns true once no blob needs them. Call it repeatedly.</summary>
+    /// <summary>
+    /// Drains all disks of a node, even if the remaining disks require an erasure code with fewer shards. Returns true once no blob needs
+    /// the node's disks. Call this method repeatedly until then.
+    /// </summary>
     public async ValueTask<bool> DrainNodeAsync(string node, CancellationToken cancellationToken)
     {
         await pool.RefreshAsync(cancellationToken);
@@ -101,7 +104,8 @@ internal sealed class PoolAdministration(PoolContext pool)
             .Select(entry => before.Find(entry.Id)?.Status).OfType<DiskStatus>()
             .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path)).Sum(status => status.AvailableBytes);
 
-        // The used space includes other files on the device. Adding up the blobs is exact but slow. The shards of an offline disk must be rebuilt in any case.
+        // Try to avoid adding up the blob sizes, which is exact but slow. The disk's used space is an upper bound, because it includes
+        // other files on the device. An offline disk needs no check, because its shards must be rebuilt in any case.
         if (after.Code == before.Code && (before.Find(id)?.Status is not { IsOnline: true } status || status.TotalBytes - status.AvailableBytes <= available))
         {
             return;

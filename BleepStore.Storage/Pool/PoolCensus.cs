@@ -30,7 +30,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Nodes = _nodes?.Describe(layout) ?? [],
             };
 
-            // A cluster reports this state in its own status, and a single disk has no redundancy to check.
+            // Detect a single node that is still converting blobs from before the pool existed. A cluster reports that conversion in its
+            // own status, and a single disk has no redundancy to check.
             var isConverting = layout is { Nodes: [""], Code.Parity: > 0 } && (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0
                 && layout.Map.Disks.Any(entry => entry.HasLegacyBlobs);
             var problems = FindProblems(layout, status);

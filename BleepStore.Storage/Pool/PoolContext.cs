@@ -48,13 +48,13 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
         }
     }
 
-    /// <summary>The time for which a request waits for offline disks. In a cluster, it matches the time that requests wait for the metadata.</summary>
+    /// <summary>How long a request waits for offline disks. In a cluster, requests wait equally long for the metadata.</summary>
     public TimeSpan RetryTimeout => disks.Nodes.Length > 1 ? options.PeerTimeout : TimeSpan.Zero;
 
     /// <summary>Returns the seed for choosing a blob's disks. It depends on the time, so that a retry can choose other disks.</summary>
     public ulong SeedFor(BlobId blob) => blob.Sequence ^ ((ulong)time.GetUtcNow().ToUnixTimeMilliseconds() << 20);
 
-    /// <summary>Rereads the pool map and applies a change to it, repeatedly if another node changes the map in between.</summary>
+    /// <summary>Rereads the pool map and applies a change to it. Retries if another node changes the map in between.</summary>
     /// <param name="change">Returns the new map, or its argument to change nothing.</param>
     public async ValueTask<PoolLayout> UpdateAsync(Func<PoolMap, PoolMap> change, CancellationToken cancellationToken)
     {

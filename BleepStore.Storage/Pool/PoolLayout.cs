@@ -45,7 +45,7 @@ internal sealed class PoolLayout
 
     public ErasureCode Code => Domains.Code;
 
-    /// <summary>Changes when a blob that could not be repaired may have become repairable, or the reverse.</summary>
+    /// <summary>A hash of the disks' states. It changes whenever the set of repairable blobs may have changed.</summary>
     public int Fingerprint => Map.Disks.Aggregate(
         HashCode.Combine(Map.Epoch, SilentNodes.Length),
         (hash, entry) => HashCode.Combine(hash, entry.State, IsOnline(entry.Id), Find(entry.Id)?.Status.AvailableBytes > 0));
@@ -149,7 +149,10 @@ internal sealed class PoolLayout
         return targets;
     }
 
-    /// <summary>Returns true if shards on these disks restore a blob after the loss of any one domain. A code without parity needs all shards.</summary>
+    /// <summary>
+    /// Returns true if the shards on these disks are enough to restore a blob after the loss of any one domain. A code without parity needs
+    /// all shards.
+    /// </summary>
     public bool IsDurable(ErasureCode code, IEnumerable<DiskId> disks)
     {
         var domains = disks.Where(disk => !disk.IsNone).Select(disk => _members.GetValueOrDefault(disk)?.Domain).OfType<string>().ToList();
@@ -164,8 +167,8 @@ internal sealed class PoolLayout
     }
 
     /// <summary>
-    /// Returns how many more shards a blob can lose, or a negative number if the blob is unreadable. Only shards that are on online disks and are not marked as
-    /// possibly damaged count.
+    /// Returns how many more shards a blob can lose, or a negative number if the blob is unreadable. A shard counts only if its disk is
+    /// online and it is not marked as possibly damaged.
     /// </summary>
     public int MarginOf(Placement placement) => placement.Slots.Count(slot => slot.IsConfirmed && IsOnline(slot.Disk)) - placement.DataShards;
 

@@ -2,14 +2,16 @@ using System.Runtime.CompilerServices;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Lists the blobs that have shards on any disk, each once.</summary>
+/// <summary>Lists every blob that has a shard on any disk. Each blob is listed once.</summary>
 internal static class PoolListing
 {
     private const int BatchSize = 256;
 
     /// <summary>Lists the online disks one after another.</summary>
     /// <remarks>A blob that is not in use has no locator in the metadata. It is listed last, with a placement built from the shards that were found.</remarks>
-    /// <exception cref="StorageUnavailableException">Some disks are offline. It is thrown after the other disks have been listed.</exception>
+    /// <exception cref="StorageUnavailableException">
+    /// Some disks are offline. The exception is thrown after the other disks have been listed.
+    /// </exception>
     public static async IAsyncEnumerable<StoredBlob> ListAsync(PoolContext pool, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (layout, listed) = (pool.Layout, new BlobIdSet());
@@ -64,7 +66,8 @@ internal static class PoolListing
     }
 
     /// <summary>
-    /// Returns the selected boots (server runs) that wrote a blob with a shard that may be in no locator. Deleting such a blob can leave that shard behind.
+    /// Returns those of the given boots (server runs) whose blobs may have surplus shards. A shard is surplus if its blob's locator does
+    /// not list it. Deleting the blob can leave such a shard behind.
     /// </summary>
     public static async ValueTask<HashSet<uint>> FindBootsWithSurplusAsync(PoolContext pool, IReadOnlySet<uint> boots, CancellationToken cancellationToken)
     {
@@ -73,7 +76,8 @@ internal static class PoolListing
         {
             await foreach (var batch in disk.ListAsync(cancellationToken).Where(shard => boots.Contains(shard.Blob.Boot) && !found.Contains(shard.Blob.Boot)).Chunk(BatchSize))
             {
-                // The locator of a deleted blob that awaits garbage collection is not available here, so its shards count too.
+                // The locator of a deleted blob that awaits garbage collection is not available here, so all its shards are treated as
+                // surplus.
                 var entries = await Task.WhenAll(batch.Select(shard => pool.Catalog.FindAsync(shard.Blob, cancellationToken).AsTask()));
                 found.UnionWith(batch.Where((shard, index) => entries[index].Blob is { } blob ? layout.PlacementOf(blob).IndexOf(disk.Id, shard) < 0 : entries[index].IsOwned)
                     .Select(shard => shard.Blob.Boot));

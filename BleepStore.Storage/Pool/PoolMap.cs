@@ -15,7 +15,9 @@ internal sealed record DiskEntry(uint Number, string Node, string? Zone, string 
     [JsonIgnore]
     public DiskId Id => new(Number);
 
-    /// <summary>Whether the disk counts when a code is chosen. A failed disk does, so that a failure never changes the code.</summary>
+    /// <summary>
+    /// Whether the disk counts when a code is chosen. A failed disk still counts, so that a failure never changes the code.
+    /// </summary>
     [JsonIgnore]
     public bool IsMember => State is DiskState.Active or DiskState.Failed;
 

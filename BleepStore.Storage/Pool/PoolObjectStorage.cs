@@ -154,7 +154,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
             }
             catch (IOException)
             {
-                // The disk's node retries.
+                // The deletion is queued below, and the disk's node retries it.
             }
 
             return layout.MayBeReadable(id) ? new ShardRelease(id, shard, Context.Time.GetUtcNow()) : null;
@@ -178,7 +178,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
     public bool HasLocalShard(StoredBlob blob) => Context.Layout is var layout && layout.PlacementOf(blob).Slots.Any(slot => layout.Find(slot.Disk) is ILocalDisk);
 
     /// <summary>Verifies a blob's shards on this node's online disks, including parity, and queues a repair if any are corrupt or missing.</summary>
-    /// <returns>The number of bytes read and of damaged shards.</returns>
+    /// <returns>The number of bytes read and the number of damaged shards.</returns>
     public async ValueTask<(long Bytes, int Damaged)> ScrubAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         var (layout, bytes, damaged) = (Context.Layout, 0L, 0);

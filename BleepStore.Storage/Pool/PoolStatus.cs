@@ -21,7 +21,7 @@ internal enum DiskState
 /// <summary>A disk as operators see it. If no node reports the disk, its status is offline and shows its last known location.</summary>
 internal sealed record DiskReport(DiskId Id, DiskState State, DiskStatus Status);
 
-/// <summary>The failures that blobs written now survive.</summary>
+/// <summary>The number of failures that a newly written blob survives.</summary>
 /// <param name="Disks">The number of disk directories that can be lost.</param>
 /// <param name="Devices">The number of devices that can be lost. Lower than <paramref name="Disks"/> if directories share a device.</param>
 internal readonly record struct FailureTolerance(int Disks, int Devices, int Nodes, int Zones);

@@ -51,8 +51,8 @@ internal sealed class PoolSurvey(PoolContext pool)
             return;
         }
 
-        // A failed swap needs no retry, because the blob was deleted or received a new locator. The metadata queues a repair if that new locator was made for
-        // an outdated pool map.
+        // A failed compare-and-swap needs no retry. It means that the blob was deleted or received a new locator. If that new locator was
+        // made for an outdated pool map, its commit has already queued a repair.
         await pool.Catalog.RelocateAsync(blob, layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length).ToString(), [], cancellationToken);
     }
 

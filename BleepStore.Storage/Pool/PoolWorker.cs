@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Runs a pool's background tasks. Every node follows the pool map, records damage and deletes surplus shards on its own disks. Only the
-/// maintenance leader repairs blobs, but it is safe for a former leader to continue for a while.
+/// Runs a pool's background tasks. Every node watches the pool map for changes, records damage and deletes surplus shards on its own disks.
+/// Only the maintenance leader repairs blobs, but it is safe for a former leader to continue for a while.
 /// </summary>
 /// <param name="mayDelete">Returns false if the metadata may be outdated or belong to another copy of the store.</param>
 internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLeader, Func<CancellationToken, ValueTask<bool>> mayDelete)

@@ -3,7 +3,9 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Writes new blobs. A write succeeds only if its synced shards survive the loss of any one failure domain.</summary>
+/// <summary>
+/// Writes new blobs. A write succeeds only if the synced shards are enough to restore the blob after the loss of any one failure domain.
+/// </summary>
 internal sealed class PoolWriter(PoolContext pool)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);

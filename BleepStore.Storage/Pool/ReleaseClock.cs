@@ -1,8 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Timestamps the releases (queued deletions) of moved shards. A release gets its time before its move is committed, so a metadata snapshot that starts
-/// later can still refer to the old shard. This clock tells a snapshot which releases it is certain to contain. Thread-safe.
+/// Timestamps the releases (queued deletions) of moved shards. A release gets its timestamp before the move is committed. A metadata
+/// snapshot can start between these two steps, and then still refers to the old shard. This clock provides a cutoff time: the snapshot is
+/// certain to contain every move with an earlier timestamp. Thread-safe.
 /// </summary>
 internal sealed class ReleaseClock(TimeProvider time)
 {

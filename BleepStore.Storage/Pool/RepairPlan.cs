@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>A request to move a blob's shard off a disk that could keep it.</summary>
+/// <summary>A request to move a blob's shard off a disk, although the placement rules allow the shard to stay there.</summary>
 /// <param name="Excluded">The disks that must not receive the shard, including <paramref name="Source"/>.</param>
 internal sealed record Eviction(DiskId Source, HashSet<DiskId> Excluded);
 
@@ -21,7 +21,10 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     /// <summary>True if every slot has a keeper or a target.</summary>
     public bool IsComplete => Targets.Select((disk, index) => disk is not null || (index < Keepers.Length && !Keepers[index].IsNone)).All(isFilled => isFilled);
 
-    /// <summary>Plans a conversion to the wanted code if all its shards can be placed, and otherwise a repair within the blob's own code.</summary>
+    /// <summary>
+    /// Plans a repair. If the blob needs another erasure code and all shards of that code can be placed, the plan converts the blob.
+    /// Otherwise, the plan keeps the blob's current code.
+    /// </summary>
     public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed)
     {
         if (layout.Accepts(placement.Code, length))
@@ -48,8 +51,8 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     }
 
     /// <summary>
-    /// Returns the slots after the repair. An old shard is dropped only if a new one took its slot, or if it is surplus and every remaining shard
-    /// is known to be intact.
+    /// Returns the slots after the repair. An old shard is dropped if a new shard took its slot. A surplus shard is also dropped, but only
+    /// if every remaining shard is known to be intact.
     /// </summary>
     /// <param name="written">The new shards by slot. Empty if none were written.</param>
     /// <param name="areKeepersIntact">True if the keepers have just been verified.</param>

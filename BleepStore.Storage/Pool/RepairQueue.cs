@@ -11,7 +11,7 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(10);
 
-    // A long pass starts again after this time, so that newly queued blobs with less redundancy do not wait for its end.
+    // A long pass restarts after this time, so that newly queued blobs with less redundancy do not wait for the pass to end.
     private static readonly TimeSpan MaxPassDuration = TimeSpan.FromMinutes(5);
 
     private readonly ConcurrentDictionary<BlobId, (long At, TimeSpan Delay)> _failures = new();

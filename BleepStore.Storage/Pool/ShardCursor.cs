@@ -70,7 +70,7 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
         return state == FrameState.Pending || _isExhausted || _stripe == stripe ? state : FrameState.Untried;
     }
 
-    /// <summary>Returns true if the open stream continues with a stripe's frame. No fetch may be pending.</summary>
+    /// <summary>Returns true if the open stream is positioned at the given stripe's frame. No fetch may be pending.</summary>
     public bool IsAt(long stripe) => _stream is not null && _position == stripe * Frames.Size && _position < _end;
 
     /// <summary>Starts to fetch an untried frame. If the shard must be opened, it is opened up to <paramref name="lastStripe"/>.</summary>
@@ -83,8 +83,8 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
     }
 
     /// <summary>
-    /// Reads whole frames from the open stream straight into the caller's buffer. Returns false if the read fails or times out, and the frames must be
-    /// fetched instead. A late read is canceled and awaited, because it must not outlive the buffer.
+    /// Reads whole frames from the open stream straight into the caller's buffer. Returns false if the read fails or times out. The caller
+    /// must then use <see cref="Fetch"/> instead. A read that times out is canceled and awaited, because it must not outlive the buffer.
     /// </summary>
     public async ValueTask<bool> TryReadDirectlyAsync(Memory<byte> buffer, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -110,7 +110,9 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
         return isRead;
     }
 
-    /// <summary>Returns at once if a fetch is pending. That fetch is canceled, and keeps its buffer until it ends.</summary>
+    /// <summary>
+    /// Releases the cursor without waiting for a pending fetch. That fetch is canceled, and its buffer is released when it ends.
+    /// </summary>
     public ValueTask DisposeAsync()
     {
         if (_state != FrameState.Pending)
@@ -181,7 +183,7 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
         Failure = exception;
         if (exception is BlobCorruptException)
         {
-            // A shard with a corrupt header would otherwise be reopened for every stripe.
+            // Avoid the shard after its second corrupt frame. A shard with a corrupt header would otherwise be reopened for every stripe.
             IsDamaged = true;
             IsAvoided = ++_corruptFrames > 1 || IsAvoided;
             return FrameState.Corrupt;

@@ -20,7 +20,7 @@ internal sealed class ShardReader : ReadOnlyStream
     {
         (_code, _blobLength) = (placement.Code, blobLength);
 
-        // An empty range fetches one frame too, to find out whether the blob exists.
+        // Even an empty range fetches one frame, to find out whether the blob exists.
         _position = length == 0 ? 0 : offset;
         _end = _position + length;
         _fetcher = new StripeFetcher(blob, blobLength, placement, findDisk, RangeOf(Math.Max(0, _end - 1) / StripeSize), onDamage, time);
@@ -32,14 +32,17 @@ internal sealed class ShardReader : ReadOnlyStream
     private int StripeSize => _code.Data * Frames.Size;
 
     /// <summary>
-    /// Opens a range and loads its first stripe. Returns null if no shard exists: each slot (shard position) of the placement names either no disk or a disk
-    /// that confirms that it lacks the shard. For later stripes, the stream throws the same exceptions as this method.
+    /// Opens a range and loads its first stripe. Returns null if no shard exists. That is the case if every disk in the placement confirms
+    /// that it lacks its shard. For later stripes, the stream throws the same exceptions as this method.
     /// </summary>
     /// <param name="placement">The shards. If they are replicas, there may be any number of slots.</param>
     /// <param name="findDisk">Returns a disk, or null if it is unknown.</param>
-    /// <param name="onDamage">Called once with the index of each shard that turns out corrupt or absent, unless the placement already marks it so.</param>
+    /// <param name="onDamage">
+    /// Called once with the index of each shard that is found to be corrupt or absent. It is not called for shards that the placement
+    /// already marks as suspect.
+    /// </param>
     /// <exception cref="StorageUnavailableException">Too few shards are readable, and a disk is offline or unknown.</exception>
-    /// <exception cref="BlobCorruptException">Too few shards are intact, although all disks answered.</exception>
+    /// <exception cref="BlobCorruptException">Too few shards are intact, although all disks responded.</exception>
     public static async ValueTask<Stream?> OpenAsync(
         BlobId blob, long blobLength, Placement placement, Func<DiskId, IDisk?> findDisk, long offset, long length,
         Action<int> onDamage, TimeProvider time, CancellationToken cancellationToken)

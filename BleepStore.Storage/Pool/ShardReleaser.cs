@@ -118,7 +118,7 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
                 }
 
                 // A repair may have written this shard and be about to commit it. Raising the revision makes that commit fail, and the lock
-                // makes any later repair write the shard again after it has been deleted.
+                // makes any later repair wait until the shard has been deleted. That repair then writes the shard again.
                 var fenced = layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length);
                 if (!await pool.Catalog.RelocateAsync(blob, fenced.ToString(), [], cancellationToken))
                 {

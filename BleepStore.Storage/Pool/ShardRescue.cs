@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Searches all disks for the shards of blobs that cannot be read from the places in their locators. This finds blobs that moved after the
-/// metadata was backed up, and old shards on a disk that was attached again.
+/// Searches all disks for the shards of blobs that cannot be read from their recorded locations. After a metadata restore, this finds the
+/// blobs that moved after the backup was taken. It also finds old shards on a reattached disk.
 /// </summary>
 internal sealed class ShardRescue(PoolContext pool)
 {

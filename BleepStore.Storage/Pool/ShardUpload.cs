@@ -51,7 +51,7 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
     /// <summary>Resumes the disk's read after the ring has published more.</summary>
     public void Resume() => _readable.Signal();
 
-    /// <summary>Fails the upload unless it has ended. In either case, the upload never touches the ring again.</summary>
+    /// <summary>Fails the upload if it is still running. After this call, the upload never reads from the ring again.</summary>
     public void Drop(Exception reason)
     {
         lock (_lock)

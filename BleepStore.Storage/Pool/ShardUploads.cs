@@ -61,7 +61,10 @@ internal sealed class ShardUploads : IAsyncDisposable
     /// <summary>Releases the stripes that all remaining targets have read.</summary>
     public void ReleaseStripes() => _ring.Release(Slowest());
 
-    /// <summary>Waits until every target has reached the end of a published stripe or <see cref="ShardUpload.Stored"/>, has failed, or was dropped.</summary>
+    /// <summary>
+    /// Waits until every target has reached <paramref name="goal"/>, has failed or was dropped. The goal is either the end of a published
+    /// stripe or <see cref="ShardUpload.Stored"/>.
+    /// </summary>
     public async ValueTask WaitAsync(long goal, CancellationToken cancellationToken)
     {
         foreach (var upload in _uploads)

@@ -5,7 +5,7 @@ using System.Globalization;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>The result of writing a blob's shards.</summary>
-/// <param name="Length">The blob's length. If no target is left, only the number of bytes read until then.</param>
+/// <param name="Length">The blob's length. If all targets failed, this is only the number of bytes that were read before then.</param>
 /// <param name="Slots">The location of each target's shard. An entry is <see cref="Slot.Missing"/> if the target was null, failed or was dropped.</param>
 /// <param name="Failures">The errors of the targets that failed or were dropped.</param>
 internal sealed record ShardWrite(long Length, ImmutableArray<Slot> Slots, ImmutableArray<Exception> Failures);
@@ -17,7 +17,7 @@ internal static class ShardWriter
     public const int MaxBufferBytes = 3 << 20;
 
     /// <summary>
-    /// Streams shard i to <c>targets[i]</c>, skipping null targets. No shard is stored unless the source ends without an error, and the source's
+    /// Streams shard i to <c>targets[i]</c>, skipping null targets. If reading the source fails, no shard is stored and the source's
     /// exception propagates. Disk failures are returned, not thrown. Reading stops early if no target is left.
     /// </summary>
     /// <remarks>A target that is dropped or canceled during its final sync may still store its shard. The result does not list that shard.</remarks>
@@ -99,7 +99,10 @@ internal static class ShardWriter
         return total;
     }
 
-    /// <summary>Completes a stripe whose data frames hold <paramref name="count"/> bytes in pieces of <paramref name="filledLength"/>.</summary>
+    /// <summary>
+    /// Pads a stripe's data frames and computes its parity frames. The data frames hold <paramref name="count"/> bytes in total, and each
+    /// was filled with up to <paramref name="filledLength"/> bytes.
+    /// </summary>
     private static void Encode(ErasureCode code, ReadOnlySpan<byte[]> stripe, int filledLength, int count)
     {
         if (code.Data == 1)

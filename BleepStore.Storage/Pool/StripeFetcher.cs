@@ -11,7 +11,7 @@ internal readonly record struct StripeRange(long Stripe, int First, int Last)
 /// <summary>Chooses the shards to read for each stripe of a range, and turns to other shards if a frame is damaged, unavailable or late.</summary>
 internal sealed class StripeFetcher : IAsyncDisposable
 {
-    /// <summary>The time after which a pending frame is also sought elsewhere.</summary>
+    /// <summary>The time after which a pending frame counts as late, and other shards are fetched in parallel.</summary>
     public static readonly TimeSpan HedgeDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly Wakeup _changed = new(resumeInline: true);
@@ -154,7 +154,10 @@ internal sealed class StripeFetcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Marks the shards whose fetches are late, and returns the time until the next fetch becomes late, if any can.</summary>
+    /// <summary>
+    /// Marks the shards whose fetches are late. Returns the time until the next pending fetch becomes late, or null if there is no such
+    /// fetch.
+    /// </summary>
     private TimeSpan? AvoidLateShards()
     {
         TimeSpan? next = null;
@@ -218,7 +221,9 @@ internal sealed class StripeFetcher : IAsyncDisposable
         return hasStarted;
     }
 
-    /// <summary>Starts the best untried shard, unless k frames are intact or expected in time.</summary>
+    /// <summary>
+    /// Starts to fetch the best untried shard. Does nothing if k frames are already intact or expected to arrive in time.
+    /// </summary>
     private bool StartAny(StripeRange needed)
     {
         var expected = 0;

@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Holds the most recent stripes of a blob that is being written. One producer adds, publishes and releases stripes, and each target copies its own
-/// frames out. Replicas share a single frame per stripe. Positions are offsets in a shard.
+/// Holds the most recent stripes of a blob that is being written. One producer adds, publishes and releases stripes, and each target disk
+/// copies out its own frames. Replicas share a single frame per stripe. Positions are offsets in a shard.
 /// </summary>
 internal sealed class StripeRing : IDisposable
 {
@@ -40,7 +40,7 @@ internal sealed class StripeRing : IDisposable
     /// <summary>The position up to which targets may read.</summary>
     public long Published => Volatile.Read(ref _published);
 
-    /// <summary>True if <see cref="Published"/> is final. Read this property first.</summary>
+    /// <summary>True if <see cref="Published"/> is final. Read this property before <see cref="Published"/>.</summary>
     public bool IsComplete => _isComplete;
 
     /// <summary>Returns the place of the stripe that contains a position, from 0 to <see cref="Depth"/> - 1.</summary>

@@ -3,7 +3,8 @@ using System.Threading.Tasks.Sources;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// An auto-reset event for one waiter that allocates nothing per wait. The waiter must recheck its condition, because a signal may be left over from earlier.
+/// An auto-reset event for one waiter. Waiting does not allocate. The waiter must recheck its condition, because a signal may be left over
+/// from earlier.
 /// </summary>
 /// <param name="resumeInline">True to resume the waiter on the signaling thread, which saves a thread switch.</param>
 internal sealed class Wakeup(bool resumeInline) : IValueTaskSource

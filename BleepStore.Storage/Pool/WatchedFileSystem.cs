@@ -6,7 +6,7 @@ namespace BleepStore.Storage.Pool;
 /// <param name="root">The disk's directory.</param>
 internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, string root, DiskId id) : IFileSystem
 {
-    /// <summary>Fails the disk unless its directory still holds it.</summary>
+    /// <summary>Checks that the directory still holds this disk, and marks the disk as failed otherwise.</summary>
     /// <exception cref="StorageUnavailableException">The disk was unmounted, or its identity cannot be read.</exception>
     public void RequireMounted()
     {
