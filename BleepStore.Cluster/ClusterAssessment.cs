@@ -3,7 +3,10 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Cluster;
 
-/// <summary>Decides from the nodes' reports whether the cluster is degraded and which nodes can be stopped. A node without a report counts as failed.</summary>
+/// <summary>
+/// Uses the nodes' health reports to decide whether the cluster is degraded and which nodes can be stopped. A node without a report counts
+/// as failed.
+/// </summary>
 internal static class ClusterAssessment
 {
     // These health checks describe the whole pool, so every node fails them together. The status lists the pool's problems once instead.
@@ -38,7 +41,8 @@ internal static class ClusterAssessment
         => $"The configuration of node {node} names no other node. If {node} loses its disks, it will start a separate, empty store. "
             + "Add the other nodes to its cluster.peers and restart it.";
 
-    // Until the check has finished, the pool may not have counted every blob that lacks shards.
+    // After its disks change, the pool checks the placement of every blob. Until that check has finished, the pool may not have counted
+    // every blob that lacks shards.
     private static ImmutableArray<string> FindProblems(PoolStatus? pool)
         => pool is { IsSurveying: true, Problems.IsEmpty: true } ? ["The cluster is checking the placement of all objects after a change of its disks."] : pool?.Problems ?? [];
 

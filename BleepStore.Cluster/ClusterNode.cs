@@ -51,7 +51,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     public HealthExchange Health { get; }
 
-    /// <summary>The pool of all nodes' disks. Null until the storage is open, and if a cloud provider stores the object data.</summary>
+    /// <summary>
+    /// The pool of all nodes' disks. Null until the storage is open. Always null if a cloud provider stores the object data.
+    /// </summary>
     public PoolObjectStorage? Pool { get => Replicas?.Pool; set => Replicas = value is null ? null : new NodeReplicas(_disks!, value); }
 
     /// <summary>This node's part of the <see cref="Pool"/>, or null if there is no pool.</summary>
@@ -112,11 +114,14 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
     public static bool IsNew(ClusterSettings settings) => settings.Etcd is null ? EtcdProcess.IsNew(settings) : ExternalEtcdMembership.IsNew(settings);
 
-    /// <summary>Returns true for a new node without known peers. A recovering node, or the last member of a cluster, has no peers to find.</summary>
+    /// <summary>
+    /// Returns true for a new node without known peers. Returns false during cluster recovery and for the last member of a cluster, because
+    /// there are no peers to find.
+    /// </summary>
     public static bool MustFindCluster(ClusterSettings settings)
         => IsNew(settings) && PeerRegistry.GetPeers(settings).IsEmpty && !new ReplicaDirectory(settings.ReplicaDirectory).IsRecovering;
 
-    /// <summary>Waits until a peer serves its storage, so that this node can refill an empty disk. Returns false if none does in time.</summary>
+    /// <summary>Waits until a peer serves its storage, so that this node can refill an empty disk. Returns false on timeout.</summary>
     public async Task<bool> WaitForPeerStorageAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
@@ -332,7 +337,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)
         => await _membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
 
-    // A node that is not a member could serve requests through the other nodes' etcd members, but the cluster would not track its replicas.
+    // Waits until the node is a member. It could serve requests earlier through the other nodes' etcd members, but the cluster would not
+    // track its replicas.
     private async Task<ClusterNode> WaitUntilAddedAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         try

@@ -30,7 +30,7 @@ public sealed record ClusterReplicaHealth
     /// <summary>True while the node is looking for absent shards, or has <see cref="Missing"/> or <see cref="Corrupt"/> shards.</summary>
     public bool IsRepairing { get; init; }
 
-    /// <summary>The number of under-replicated blobs that need a shard that the node could store.</summary>
+    /// <summary>The number of under-replicated blobs for which the node could store a missing shard.</summary>
     public long Missing { get; init; }
 
     /// <summary>The number of shards on the node's disks that were found corrupt or absent and await repair.</summary>
@@ -45,9 +45,9 @@ public sealed record ClusterReplicaHealth
     /// <summary>The time at which the node last finished verifying all its replicas, if it ever has.</summary>
     public DateTimeOffset? LastScrubbed { get; init; }
 
-    /// <summary>The time since <see cref="LastScrubbed"/>, or since the node's first startup.</summary>
+    /// <summary>The time since <see cref="LastScrubbed"/>, or since the node's first startup if it has never finished a scrub.</summary>
     public long ScrubAgeSeconds { get; init; }
 
-    /// <summary>The IDs of peers that miss this node's writes because it cannot reach their disks.</summary>
+    /// <summary>The IDs of peers that do not receive this node's writes, because this node cannot reach their disks.</summary>
     public required ImmutableArray<string> PeersBehind { get; init; }
 }

@@ -13,7 +13,7 @@ internal static class ClusterRecovery
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Marks a stopped node to restart as a one-node cluster.</summary>
+    /// <summary>Marks a stopped node so that it restarts as a one-node cluster.</summary>
     /// <exception cref="ClusterChangeException">The node has no usable metadata, or the other nodes still have a quorum.</exception>
     public static async Task RunAsync(ClusterSettings settings, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -38,12 +38,13 @@ internal static class ClusterRecovery
     }
 
     /// <summary>
-    /// Prepares the first start after <see cref="RunAsync"/>, and otherwise does nothing. It applies the commits in the embedded etcd to the metadata replica,
-    /// and deletes etcd's files. The log then restarts from the replica.
+    /// Prepares the first start after <see cref="RunAsync"/>. Does nothing at any other start. It applies the embedded etcd's commits to
+    /// the metadata replica, and then deletes etcd's files. The commit log then restarts from the replica.
     /// </summary>
     /// <remarks>
-    /// The old files must not stay in use. After a crash, etcd's database can be ahead of the commit index in its WAL. <c>--force-new-cluster</c> drops the
-    /// entries after that index from the WAL only, so a member that is added later and replays the WAL gets other revisions.
+    /// The old files must not stay in use. After a crash, etcd's database can be ahead of the commit index in its WAL.
+    /// <c>--force-new-cluster</c> drops the entries after that index from the WAL, but not from the database. A member that is added later
+    /// replays the WAL, and would end up with different revisions.
     /// </remarks>
     public static async Task DiscardEtcdAsync(
         ClusterSettings settings, Func<EtcdProcess> startEtcd, Func<ReplicatedRowStore> openRows, TimeProvider time, CancellationToken cancellationToken)
@@ -55,7 +56,8 @@ internal static class ClusterRecovery
             return;
         }
 
-        // Following the log ends the replica's recovery. This marker makes the next start resume it after a crash.
+        // The replica's own recovery marker is removed as soon as the replica follows the log. This second marker lets the next start
+        // resume the recovery after a crash.
         await File.WriteAllTextAsync(marker, "", cancellationToken);
         FileCalls.SyncDirectory(settings.Directory);
         if (!EtcdProcess.IsNew(settings))

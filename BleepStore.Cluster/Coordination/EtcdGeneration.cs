@@ -18,9 +18,9 @@ internal sealed record Generation(ulong DirectoryId, ulong Counter, ulong Member
 }
 
 /// <summary>
-/// Keeps this node's <see cref="Generation"/> in etcd's data directory. Peers remember the highest generation that they have seen, which
-/// reveals a directory that was rolled back. A member with such a directory must not vote, because it has forgotten votes and commits that
-/// it acknowledged.
+/// Keeps this node's <see cref="Generation"/> in etcd's data directory. Peers remember the highest generation that they have seen. A lower
+/// generation on disk means that the directory was rolled back. A member with such a directory must not vote, because it has forgotten
+/// votes and commits that it acknowledged.
 /// </summary>
 internal sealed class EtcdGeneration
 {

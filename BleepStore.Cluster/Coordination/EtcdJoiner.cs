@@ -5,13 +5,14 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Coordination;
 
-/// <summary>Makes a node without usable etcd data a member of a new or existing cluster. Not thread-safe.</summary>
+/// <summary>Joins a new or existing cluster when this node has no usable etcd data. Not thread-safe.</summary>
 /// <param name="hasBlobs">True if the node has served this store before.</param>
 internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates certificates, EtcdGeneration generation, bool hasBlobs, TimeProvider time, ILogger logger) : IDisposable
 {
     private readonly string _replacementMarker = Path.Join(settings.Directory, "replacing");
 
-    // Distinguishes a node that removed its own member, and may add itself again, from a node that an operator removed.
+    // This file records that the node removed its own etcd member, and may therefore add itself again. A node that an operator removed must
+    // not do that.
     private readonly string _selfRemovalMarker = SelfRemovalMarkerOf(settings);
     private ImmutableArray<ClusterPeer> _peers = [];
     private EtcdMembership? _others;
@@ -38,7 +39,8 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     }
 
     /// <summary>
-    /// Returns a client for the current peers. The client is reused, because under load, connecting can take longer than one attempt.
+    /// Returns a client for the current peers. The client is reused across attempts, because under load, opening a connection can take
+    /// longer than one attempt's timeout.
     /// </summary>
     public EtcdMembership GetOthers()
     {

@@ -31,7 +31,9 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
         return lists.OfType<MemberListResponse>().MaxBy(list => list.Header.RaftTerm) is { } known ? Read(known.Members) : null;
     }
 
-    /// <summary>Returns the member ID and cluster ID of the first queried member that reports a leader, or null if none does.</summary>
+    /// <summary>
+    /// Returns the member ID and cluster ID of the first queried member that reports a leader. Returns null if no member reports a leader.
+    /// </summary>
     public async ValueTask<ResponseHeader?> FindMemberWithLeaderAsync(CancellationToken cancellationToken)
         => (await _etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken))
             .FirstOrDefault(status => status is { Leader: > 0 })?.Header;

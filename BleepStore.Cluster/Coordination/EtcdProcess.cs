@@ -122,8 +122,8 @@ internal sealed class EtcdProcess : IDisposable
     }
 
     /// <summary>
-    /// Waits for etcd to exit. Meanwhile, whenever the member has a leader, marks the cluster as bootstrapped and advances the
-    /// <see cref="Generation"/> counter, which peers use to detect a rolled-back disk.
+    /// Waits for etcd to exit, and polls the local member in the meantime. Whenever the member has a leader, this method marks the cluster
+    /// as bootstrapped and advances the <see cref="Generation"/> counter. Peers use that counter to detect a rolled-back disk.
     /// </summary>
     private void WaitForExit(Process process)
     {

@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
-/// Stores the membership in one key of an external etcd cluster, updated by compare-and-swap. Each node also keeps its member ID on disk. A
-/// listed node that no longer has its ID was wiped, and gets a new one.
+/// Stores the membership in one key of an external etcd cluster, updated by compare-and-swap. Each node also keeps its member ID on disk.
+/// If a node is in the member list but no longer has its ID on disk, the node was wiped and gets a new ID.
 /// </summary>
 internal sealed class ExternalEtcdMembership : IMembership
 {

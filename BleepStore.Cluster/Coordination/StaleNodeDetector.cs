@@ -44,7 +44,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
     public IEnumerable<ClusterPeer> RejoiningNodes => _rejoining.Where(node => time.GetElapsedTime(node.Value) < RejoinTimeout).Select(node => node.Key);
 
     /// <summary>
-    /// Throws if this node previously stopped because it held a different store than its cluster. A restart must not clear that conflict.
+    /// Throws if this node previously stopped because its store ID differed from the cluster's. The conflict is recorded in a file, so that
+    /// a restart does not clear it.
     /// </summary>
     /// <exception cref="IOException">The conflict is unresolved.</exception>
     public static void RequireNoConflict(ClusterSettings settings)
@@ -57,7 +58,9 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
 
     public void Start() => _running = Task.Run(RunAsync, CancellationToken.None);
 
-    /// <summary>Waits until the peers have had a chance to report a rollback of this node, and returns true if one did.</summary>
+    /// <summary>
+    /// Waits until the peers have had a chance to report a rollback of this node, and returns true if a peer reported one.
+    /// </summary>
     public async ValueTask<bool> IsRolledBackAsync(CancellationToken cancellationToken)
     {
         await _checked.Task.WaitAsync(cancellationToken);
@@ -115,7 +118,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
         }
         else if (_rejoining.TryGetValue(sender, out var announcedAt) && time.GetElapsedTime(announcedAt) > ResponseTimeout)
         {
-            // The sender has finished rejoining. The timeout excludes delayed greetings that were sent before its announcement.
+            // The sender has finished rejoining. Waiting for the timeout ensures that this is not a delayed greeting from before the
+            // sender's announcement.
             _rejoining.TryRemove(sender, out _);
         }
 

@@ -6,11 +6,12 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>The disks of all cluster members. It serves the local disks to peers, and owns them.</summary>
+/// <summary>The disks of all cluster members. This class owns the local disks and serves them to peers.</summary>
 /// <param name="server">Stopped before the local disks are closed.</param>
 internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer server, ClusterCertificates certificates, TimeProvider time, ILogger logger) : IDiskSet
 {
-    // The longest time that a starting node waits for its peers, and that a peer takes to respond to its announcement.
+    // StartTimeout limits how long a starting node waits for its peers. AnnouncementTimeout limits how long a node takes to respond when a
+    // peer announces that it has started.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan AnnouncementTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(100);
@@ -91,11 +92,14 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
 
     public NodeDisks Report() => new(self.Id, StoreId, [.. Current.Local.Select(static disk => new ReportedDisk(disk.Id, disk.Status))]);
 
-    /// <summary>Returns false if another node or another store responded at a peer's address. Its disks must not receive shards.</summary>
+    /// <summary>
+    /// Returns true if a report comes from the expected peer. If another node or store responded at the peer's address, the reported disks
+    /// must not receive shards.
+    /// </summary>
     public bool IsFrom(NodeDisks report, ClusterPeer peer)
         => report.Node == peer.Id && (report.StoreId is null || StoreId is null || StoreId == report.StoreId);
 
-    /// <summary>Fetches the disks of a peer that has just started. Gives up after a short time, and never throws.</summary>
+    /// <summary>Fetches the disk list of a peer that has just started. Gives up after a short time, and never throws.</summary>
     public Task OnAnnouncementAsync(string node) => Task.WhenAny(WelcomeAsync(node), Task.Delay(AnnouncementTimeout, time));
 
     /// <summary>Rebuilds the list of disks, and keeps the previous array if nothing has changed.</summary>
@@ -148,6 +152,6 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
     }
 
     /// <summary>The disks and nodes at one moment.</summary>
-    /// <param name="Source">The local set's array, from which <paramref name="Local"/> was made.</param>
+    /// <param name="Source">The array of local disks from which <paramref name="Local"/> was built.</param>
     internal sealed record Snapshot(ImmutableArray<IDisk> Source, ImmutableArray<SharedDisk> Local, ImmutableArray<IDisk> Disks, ImmutableArray<string> Nodes);
 }

@@ -49,7 +49,8 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
         var (request, cancellationToken) = (context.Request, context.RequestAborted);
         if (HttpMethods.IsPut(request.Method))
         {
-            // The body throws if it ends before its declared length or its last chunk, so an interrupted shard is never stored.
+            // Reading the body throws if the body ends before its declared length or before its last chunk. A partly received shard is
+            // therefore never stored.
             SetResult(context, await disk.WriteAsync(id, request.Body, request.ContentLength, isRepair: request.QueryString.Value == "?repair", cancellationToken));
             return;
         }

@@ -2,7 +2,7 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>This node's part of the disk pool, as health checks, metrics and the node's report show it.</summary>
+/// <summary>Describes this node's part of the disk pool for health checks, metrics and the node's health report.</summary>
 internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
 {
     private readonly ClusterDisks _disks = disks;
@@ -17,10 +17,10 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
     public long FreeBytes => _disks.Disks.OfType<ILocalDisk>().Select(static disk => disk.Status).Where(static status => status.IsOnline)
         .DistinctBy(static status => status.Device.Length > 0 ? status.Device : status.Path, StringComparer.Ordinal).Sum(static status => Math.Max(0, status.AvailableBytes));
 
-    /// <summary>Returns everything except the scrub's progress. Performs no I/O.</summary>
+    /// <summary>Returns the state of this node's shards, without the scrub's progress. Performs no I/O.</summary>
     public ClusterReplicaHealth Describe()
     {
-        // Read this first, because the inventory updates the counts before it ends.
+        // Read IsPending before the counts. The inventory updates the counts before it clears IsPending, so no missing shard is overlooked.
         var isSearching = Inventory.IsPending;
         var status = Pool.Status;
         var own = status.Nodes.GetValueOrDefault(_disks.Self.Id);

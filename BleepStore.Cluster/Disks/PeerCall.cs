@@ -8,7 +8,10 @@ namespace BleepStore.Cluster.Disks;
 /// </summary>
 internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisposable
 {
-    /// <summary>A last resort for a single dead connection. A silent node is detected much sooner, and a hung disk is reported by its node.</summary>
+    /// <summary>
+    /// The timeout for a single dead connection, as a last resort. Polling detects an unresponsive node much sooner, and a node reports its
+    /// own hung disks.
+    /// </summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _limit = CancellationTokenSource.CreateLinkedTokenSource(connection.Closed);

@@ -18,7 +18,7 @@ internal sealed class PeerConnection : IDisposable
             AllowAutoRedirect = false,
             UseCookies = false,
 
-            // A TLS handshake costs as much as sending megabytes. This is shorter than the peer server's keep-alive timeout.
+            // A TLS handshake costs as much as sending megabytes. This idle timeout is shorter than the peer server's keep-alive timeout.
             PooledConnectionIdleTimeout = TimeSpan.FromMinutes(5),
         });
 

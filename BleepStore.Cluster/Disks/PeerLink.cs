@@ -62,8 +62,8 @@ internal sealed partial class PeerLink : IAsyncDisposable
     public bool IsStarting => _problem == Starting;
 
     /// <summary>
-    /// Returns the connections to the peer. An offline peer may have just restarted, so this method polls it once. It does not poll a silent peer, which is a
-    /// peer that went offline by leaving polls unanswered.
+    /// Returns the connections to the peer. An offline peer may have just restarted, so this method polls it once. The poll is skipped if
+    /// the peer went offline because it stopped responding to polls.
     /// </summary>
     /// <exception cref="StorageUnavailableException">The peer is offline.</exception>
     public async ValueTask<PeerConnection> ConnectAsync(CancellationToken cancellationToken)
@@ -77,7 +77,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
         return _connection ?? throw new StorageUnavailableException($"Node {Peer.Id} {_problem ?? Silent}.");
     }
 
-    /// <summary>Records a response from the peer. A peer that serves requests stays online, however late its response to a poll is.</summary>
+    /// <summary>Records a response from the peer. A peer that serves requests stays online, even if it responds to a poll late.</summary>
     public void OnResponse() => _ticksWaited = 0;
 
     /// <summary>Fetches the peer's report, or waits for the poll in progress. Never throws.</summary>
@@ -94,7 +94,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes the peer fetch this node's disks, and fetches the peer's. Never throws.</summary>
+    /// <summary>Makes the peer fetch this node's disk list, and fetches the peer's disk list. Never throws.</summary>
     public Task AnnounceAsync() => FetchAsync(HttpMethod.Post);
 
     public async ValueTask DisposeAsync()
@@ -124,7 +124,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
 
     private async Task FetchAsync(HttpMethod method)
     {
-        // The second attempt keeps one broken connection from failing all requests to the peer.
+        // Retry once for an online peer. A single broken connection would otherwise take the peer offline and fail all requests to it.
         for (var attempts = IsOnline ? 2 : 1; attempts > 0; attempts--)
         {
             try

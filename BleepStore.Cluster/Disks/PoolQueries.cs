@@ -3,7 +3,7 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>What cluster administration needs from the disk pool.</summary>
+/// <summary>The disk pool operations that cluster administration uses.</summary>
 internal static class PoolQueries
 {
     private static readonly TimeSpan RecountTimeout = TimeSpan.FromSeconds(4);

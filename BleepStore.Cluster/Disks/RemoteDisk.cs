@@ -111,7 +111,10 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => call.ReadAsync(buffer, cancellationToken);
     }
 
-    /// <summary>Reads a range. If the response ends early, it requests the rest, which either continues the read or reports the cause.</summary>
+    /// <summary>
+    /// Reads a range. If the response ends early, the stream requests the rest of the range. That request either continues the read or
+    /// reports why the first response ended.
+    /// </summary>
     private sealed class RangeStream(RemoteDisk disk, Shard shard, PeerCall first, long start, long end) : ReadOnlyStream
     {
         private PeerCall _call = first;

@@ -10,14 +10,14 @@ namespace BleepStore.Cluster.Disks;
 /// </summary>
 internal sealed class RepairCounter
 {
-    // The set of corrupt shards needs a limit, because a shard that is rebuilt on another node is never removed from it.
+    // The set of corrupt shards needs a limit, because a shard that is rebuilt on another node is never removed from the set.
     private const int MaxRemembered = 10_000;
 
     private readonly ConcurrentDictionary<BlobId, bool> _corrupt = new();
     private long _added;
     private long _replaced;
 
-    /// <summary>The number of shards that the node did not have.</summary>
+    /// <summary>The number of written shards that the node did not have before.</summary>
     public long Added => Interlocked.Read(ref _added);
 
     /// <summary>The number of shards that replaced corrupt ones.</summary>

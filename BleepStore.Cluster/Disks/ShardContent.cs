@@ -12,7 +12,8 @@ namespace BleepStore.Cluster.Disks;
 /// </summary>
 internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLength, PeerCall call) : HttpContent
 {
-    // One byte more than a short shard, so that the read that detects its end has room.
+    // For a shard that is shorter than a chunk, the buffer has one extra byte. The read that detects the end of the source needs that
+    // space.
     private byte[]? _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min((declaredLength ?? DiskProtocol.ChunkSize) + 1, DiskProtocol.ChunkSize));
     private int _filled;
     private long _total;
@@ -21,7 +22,10 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
     /// <summary>The exception that the source threw, if any.</summary>
     public ExceptionDispatchInfo? SourceError { get; private set; }
 
-    /// <summary>Reads the next chunk. Call it once before sending, because a request for an empty shard is complete without a body.</summary>
+    /// <summary>
+    /// Reads the next chunk. Call it once before sending the request. A request for an empty shard has no body, so it could not be aborted
+    /// later if the source failed.
+    /// </summary>
     public async ValueTask FillAsync(CancellationToken cancellationToken)
     {
         var buffer = _buffer.AsMemory();

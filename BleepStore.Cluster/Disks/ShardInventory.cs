@@ -5,8 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Disks;
 
 /// <summary>
-/// Finds the shards that a local disk lost while it was offline. The repair queue has no record of those. The search reads the metadata of all blobs, so
-/// it needs evidence: the disk's <see cref="DiskGeneration"/> is lower than the recorded one, or the disk lacks a shard of a small sample of blobs.
+/// Finds the shards that a local disk lost while it was offline. The repair queue has no record of such shards. The search reads the
+/// metadata of all blobs, so it runs only if there is evidence of a loss. One kind of evidence is a <see cref="DiskGeneration"/> that is
+/// lower than the recorded one. The other is a missing shard in a small sample of blobs.
 /// </summary>
 /// <param name="node">The ID of this node.</param>
 internal sealed partial class ShardInventory(string node, PoolObjectStorage pool)
@@ -18,7 +19,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
     private readonly IPoolCatalog _catalog = pool.Context.Catalog;
     private Dictionary<DiskId, long> _lastRecorded = [];
 
-    /// <summary>The number of blobs in the sample, which detects a disk whose shard directories were emptied.</summary>
+    /// <summary>The number of blobs in the sample. Sampling detects a disk whose shard directories were emptied.</summary>
     public int SampleSize { get; init; } = 256;
 
     /// <summary>True while an online disk has not been checked.</summary>
@@ -50,7 +51,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
             }
             else if (await LacksShardAsync(disk, sample, cancellationToken))
             {
-                // Repair may refill the sample before the search has finished. The higher generation makes the search start again after a crash.
+                // Record a higher generation, so that the search starts again after a crash. The sample alone would not trigger it again,
+                // because repair may restore the sampled shards before the search has finished.
                 recorded[disk.Id] = found[disk.Id] + 1;
                 await _catalog.RecordGenerationsAsync(node, recorded, cancellationToken);
                 Log.Searching(pool.Context.Logger, disk.Status.Path, "has lost shards");
@@ -63,7 +65,10 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
         pending.ForEach(disk => disk.MarkChecked(found[disk.Id], recorded.GetValueOrDefault(disk.Id)));
     }
 
-    /// <summary>Records the generations of all nodes' disks. Peers do this too, because a node can receive shards while it cannot commit metadata.</summary>
+    /// <summary>
+    /// Records the generations of all nodes' disks. Every node also records its peers' disks, because a node can receive shards while it is
+    /// unable to commit metadata itself.
+    /// </summary>
     public async Task RecordGenerationsAsync(CancellationToken cancellationToken)
     {
         var current = _disks.Disks.ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);

@@ -91,7 +91,7 @@ internal sealed class CommitBuffer
     /// </summary>
     /// <exception cref="InvalidDataException">There is a gap in the sequence.</exception>
     /// <exception cref="LogCompactedException">
-    /// The commit only stands in for rows that are not in the log, so the replica needs a snapshot.
+    /// The commit is a placeholder for rows that are not in the log, so the replica needs a snapshot.
     /// </exception>
     public async ValueTask AddAsync(LogEntry entry, ReplicaFile file, CancellationToken cancellationToken)
     {

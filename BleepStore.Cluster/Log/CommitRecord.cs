@@ -16,13 +16,16 @@ internal sealed record CommitRecord(ReadOnlyMemory<byte> Head, long Epoch)
     /// <summary>True if the entry starts a log for existing metadata. It contains no rows, so a replica must get them from a snapshot.</summary>
     public bool IsPlaceholder { get; init; }
 
-    /// <summary>True if the writer is a CLI command, which sees its commit only after the local server has written it to the replica file.</summary>
+    /// <summary>
+    /// True if the writer is a CLI command. Such a command sees its commit only after the local server has written the commit to the
+    /// replica file.
+    /// </summary>
     public bool NeedsFlush { get; init; }
 
     /// <summary>The checksum that the record was stored with. It is set only on a decoded record that has an epoch.</summary>
     public uint Checksum { get; private init; }
 
-    /// <summary>Creates a record that sets the head and starts a new epoch.</summary>
+    /// <summary>Creates a record that sets the head row and starts a new epoch.</summary>
     public static CommitRecord StartEpoch(ReadOnlyMemory<byte> head) => new(head, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) | 1);
 
     /// <summary>Verifies and decodes a log entry. The row values refer to the entry's memory.</summary>

@@ -83,8 +83,8 @@ internal sealed class EtcdLog : ICommitLog
         }
         catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.OutOfRange } error)
         {
-            // The endpoint may belong to another etcd cluster, and an error response has no cluster ID to check.
-            // Send a second read, which throws if the cluster ID in its response is wrong.
+            // The endpoint may belong to another etcd cluster, but an error response has no cluster ID that would reveal this. Send a
+            // second read, which throws if the cluster ID in its response is wrong.
             await _members.RangeAsync(new RangeRequest { Key = _head }, cancellationToken);
             return error.Status.Detail.Contains("compacted", StringComparison.Ordinal) ? throw new LogCompactedException() : null;
         }

@@ -35,14 +35,17 @@ internal interface ICommitLog : IDisposable
     /// </summary>
     ValueTask<HeadRow?> FindHeadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Appends the first entry of an epoch and returns its position. Returns null without appending if another entry came first.</summary>
+    /// <summary>
+    /// Appends the first entry of a new epoch (see <see cref="NewEntry.Epoch"/>) and returns its position. Returns null without appending
+    /// if another entry was appended first.
+    /// </summary>
     /// <param name="expected">The expected position of the latest entry, or 0 for an empty log.</param>
     ValueTask<long?> TryStartEpochAsync(long expected, NewEntry entry, CancellationToken cancellationToken);
 
     /// <summary>
     /// Appends an entry, regardless of concurrent entries, and returns its position. Returns null without appending if the log has a
-    /// different epoch or ends before a known position. That happens if the log was wiped, replaced, restored from a backup, migrated or
-    /// recovered.
+    /// different epoch or ends before <paramref name="known"/>. That happens if the log was wiped, replaced, restored from a backup,
+    /// migrated or recovered.
     /// </summary>
     /// <param name="known">The position of an entry that the caller has seen.</param>
     ValueTask<long?> TryAppendAsync(long known, NewEntry entry, CancellationToken cancellationToken);

@@ -14,8 +14,8 @@ internal interface IPeerReplicas
     Task<ImmutableArray<ReplicaProgress>> GetProgressAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Starts a snapshot transfer from each reachable peer whose replica is newer than the given log position, one at a time. The caller
-    /// disposes each transfer.
+    /// Yields a snapshot transfer for each reachable peer whose replica is newer than the given log position. The transfers are started one
+    /// at a time. The caller disposes each transfer.
     /// </summary>
     IAsyncEnumerable<SnapshotTransfer> OpenSnapshotsAsync(long position, CancellationToken cancellationToken);
 }

@@ -8,8 +8,8 @@ namespace BleepStore.Cluster.Log;
 
 /// <summary>
 /// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies
-/// them from etcd. The old head row, which holds the store's format, is replaced with one that no release accepts. This makes any remaining
-/// older servers exit.
+/// them from etcd. The old head row, which holds the store's format, is replaced with a row whose format no release accepts. This makes any
+/// remaining older servers exit.
 /// </summary>
 internal sealed class LegacyRowMigration(EtcdFailoverClient members, string prefix)
 {
@@ -19,7 +19,9 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
     private readonly EtcdKeys _keys = new(prefix);
     private bool _isRemoved;
 
-    /// <summary>Starts the log if legacy rows exist. Returns true if the caller should read the log head again.</summary>
+    /// <summary>
+    /// Starts the log if legacy rows exist. Returns true if the caller should read the <paramref name="logHead"/> key again.
+    /// </summary>
     /// <param name="logHead">The key that exists once the log has started.</param>
     /// <param name="makeCommit">Builds the etcd operations for the first commit.</param>
     public async ValueTask<bool> TryBeginLogAsync(ByteString logHead, Func<NewEntry, IEnumerable<RequestOp>> makeCommit, CancellationToken cancellationToken)

@@ -8,8 +8,8 @@ namespace BleepStore.Cluster.Log;
 
 /// <summary>
 /// Keeps the local metadata replica up to date with the commit log. If log compaction has discarded commits that the replica still needs,
-/// or if the replica is corrupt, it is replaced with a peer's snapshot. A replica is deleted only after its replacement is complete, because
-/// replicas hold the only copy of compacted commits.
+/// or if the replica is corrupt, the replica is replaced with a peer's snapshot. A replica is deleted only after its replacement is
+/// complete, because replicas hold the only copy of compacted commits.
 /// </summary>
 internal sealed class MetadataReplica : IAsyncDisposable
 {
@@ -87,7 +87,10 @@ internal sealed class MetadataReplica : IAsyncDisposable
         return new MetadataReplica(log, others, directory, directoryLock, time, logger);
     }
 
-    /// <summary>Returns the ID of the store in the replica file, even if the file has not been verified. Returns null if it is empty or unreadable.</summary>
+    /// <summary>
+    /// Returns the ID of the store in the replica file, even if the file has not been verified. Returns null if the file is empty or
+    /// unreadable.
+    /// </summary>
     public string? FindStoreId()
     {
         try
@@ -239,7 +242,8 @@ internal sealed class MetadataReplica : IAsyncDisposable
 
         if (IsCorrupt)
         {
-            // The corruption was found before this stream existed, so cancel the stream now.
+            // Finding corruption normally cancels the stream of commits. This corruption was found before the stream existed, so cancel the
+            // stream now.
             Reconnect();
         }
 

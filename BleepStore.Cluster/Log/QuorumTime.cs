@@ -7,16 +7,16 @@ namespace BleepStore.Cluster.Log;
 /// clock against this time before it deletes data by age.
 /// </summary>
 /// <remarks>
-/// There is one exception. If that time matches this node's clock, but no majority confirms it, this node's clock may be slow. The time of
-/// the peer that is furthest ahead is then returned, so that retention and expiration periods do not start too early. A period ends only
-/// when this node's own clock agrees, so a minority of wrong clocks cannot shorten it.
+/// There is one exception. This node's clock may be slow if it matches the cluster's time, but the clocks of a majority do not confirm that
+/// time. In that case, the result is the time of the peer that is furthest ahead, so that retention and expiration periods do not start too
+/// early. A period ends only when it has also ended by this node's own clock, so a minority of wrong clocks cannot shorten it.
 /// </remarks>
 internal static class QuorumTime
 {
     private static readonly TimeSpan Agreement = TimeSpan.FromSeconds(3);
 
     /// <summary>Combines the peers' times with this node's time.</summary>
-    /// <param name="peerTimes">One pending request for each other voter. The result is null if that voter is unreachable.</param>
+    /// <param name="peerTimes">One pending request for each other voter. A request's result is null if that voter is unreachable.</param>
     /// <exception cref="RowStoreException">Too few nodes responded.</exception>
     public static async ValueTask<DateTimeOffset> ReadAsync(IReadOnlyList<Task<DateTimeOffset?>> peerTimes, TimeProvider time)
     {

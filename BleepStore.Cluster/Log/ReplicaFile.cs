@@ -100,7 +100,7 @@ internal sealed class ReplicaFile : IRowReader
         }
     }
 
-    /// <summary>Adds checksums to a closed file that has none. Returns null on success, or the reason why the file still has none.</summary>
+    /// <summary>Adds checksums to a closed file that has none. Returns null on success, and otherwise the reason for the failure.</summary>
     /// <exception cref="SqliteException">The file is corrupt.</exception>
     public static string? Upgrade(string path)
     {
@@ -230,12 +230,12 @@ internal sealed class ReplicaFile : IRowReader
         }
     }
 
-    /// <summary>Takes the file out of service, including after a restart.</summary>
+    /// <summary>Takes the file out of service. A marker file keeps it out of service after a restart.</summary>
     public void MarkCorrupt()
     {
         try
         {
-            // The file may have been deleted already, because a snapshot can outlive it.
+            // The file may have been deleted already, because an open snapshot can outlive the file.
             if (!_isCorrupt && File.Exists(Path))
             {
                 File.WriteAllBytes(Path + CorruptSuffix, []);

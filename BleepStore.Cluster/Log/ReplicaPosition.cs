@@ -20,8 +20,8 @@ internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemor
     public long Epoch { get; init; }
 
     /// <summary>
-    /// The entry's checksum, or 0 if the entry has no epoch. Older releases wrote such entries. Those are told apart by <see cref="Head"/>,
-    /// which changed with every commit.
+    /// The entry's checksum, or 0 if the entry has no epoch. Older releases wrote entries without an epoch. Such entries are identified by
+    /// <see cref="Head"/> instead, which those releases changed with every commit.
     /// </summary>
     public uint Checksum { get; init; }
 
@@ -40,7 +40,10 @@ internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemor
         Skipped = isAccepted ? Skipped : [.. Skipped.AsSpan()[(Skipped.Length / MaxSkipped)..], entry.Position],
     };
 
-    /// <summary>Returns whether the commit at this or an earlier position was applied, or null if it is too old to tell.</summary>
+    /// <summary>
+    /// Returns whether the commit at a position was applied. The position must not be later than <see cref="Position"/>. Returns null if
+    /// the commit is so old that its outcome is no longer remembered.
+    /// </summary>
     public bool? WasAccepted(long position) => Skipped.Length == MaxSkipped && position < Skipped[0] ? null : Skipped.BinarySearch(position) < 0;
 
     /// <summary>Returns true if a log entry is the one that this position identifies.</summary>

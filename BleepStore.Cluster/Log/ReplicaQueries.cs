@@ -22,8 +22,8 @@ internal sealed class ReplicaQueries(SqliteDatabase database) : ISqliteQueries
             ?? ReplicaPosition.None;
 
     /// <summary>
-    /// Writes the replica's log position. If the position has an epoch (older releases wrote none), the <c>head</c> column holds the whole
-    /// encoded position.
+    /// Writes the replica's log position. If <see cref="ReplicaPosition.Epoch"/> is set, the <c>head</c> column holds the whole encoded
+    /// position. Positions from older releases have no epoch.
     /// </summary>
     public void SaveApplied(ReplicaPosition applied)
         => _saveApplied.Bind(applied.Position).Bind(applied.Number).Bind(applied.Epoch == 0 ? applied.Head.Span : RowRecord.Encode(new RecordWriter(), applied)).Run();

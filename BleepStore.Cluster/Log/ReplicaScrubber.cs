@@ -48,7 +48,7 @@ internal sealed class ReplicaScrubber : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the key at which the pass continues, or null at its end.</summary>
+    /// <summary>Reads one page of rows. Returns the key at which the pass continues, or null if the pass has ended.</summary>
     private static async ValueTask<RowKey?> ReadStepAsync(ReplicaFile file, RowKey from, CancellationToken cancellationToken)
     {
         try

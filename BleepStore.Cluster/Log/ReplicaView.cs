@@ -33,8 +33,8 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
     public ReplicaPosition? Received => _commits?.Latest;
 
     /// <summary>
-    /// The highest log position that has been readable in this process. The replica can fall behind this position when a snapshot replaces
-    /// it.
+    /// The highest log position that has been readable in this process. When a snapshot replaces the replica, the new replica can be behind
+    /// this position.
     /// </summary>
     public long HighestPosition
     {

@@ -51,7 +51,10 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     public bool HasLongLivedSnapshots => true;
 
     /// <inheritdoc/>
-    /// <remarks>A read costs a round of Raft messages regardless of its size, so a second request would only halve the batches.</remarks>
+    /// <remarks>
+    /// A read costs a round of Raft messages regardless of its size, so a second concurrent request would only halve the size of each
+    /// batch.
+    /// </remarks>
     public int ConcurrentReads => 1;
 
     /// <inheritdoc/>

@@ -32,8 +32,8 @@ internal static class RowRecord
     private const int EntryChecksum = 14;
     private const int Skipped = 15;
 
-    // Older releases write no checksum, and ignore these two fields. The HasChecksum flag comes before the rows, and the checksum comes last.
-    // If corruption hides one of the two fields, the other still shows that the record must be verified.
+    // Older releases write no checksum, and ignore these two fields. The HasChecksum flag comes before the rows, and the checksum comes
+    // last. If corruption destroys one of the two fields, the remaining field still shows that the record must be verified.
     private const int HasChecksum = 8;
     private const int Checksum = 9;
     private const int ChecksumFieldBytes = 2 + sizeof(uint);

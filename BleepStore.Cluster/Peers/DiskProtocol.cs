@@ -13,13 +13,18 @@ namespace BleepStore.Cluster.Peers;
 /// </summary>
 internal static class DiskProtocol
 {
-    /// <summary>GET returns a <see cref="NodeDisks"/>. POST also announces that the sender has started, so that the receiver fetches its disks.</summary>
+    /// <summary>
+    /// GET returns a <see cref="NodeDisks"/>. POST also announces that the sender has started, so that the receiver fetches the sender's
+    /// disk list.
+    /// </summary>
     public const string Root = "/disks";
 
     /// <summary>The locator of a written shard, the <see cref="ShardState"/> of a verified shard, or an error message. It is URL-encoded.</summary>
     public const string ResultHeader = "x-bleepstore-result";
 
-    /// <summary>The disk confirms that it does not hold the shard. This is not 404, which an older release sends for every unknown path.</summary>
+    /// <summary>
+    /// The disk confirms that it does not hold the shard. 404 is not used for this, because older releases send 404 for every unknown path.
+    /// </summary>
     public const HttpStatusCode Missing = HttpStatusCode.Gone;
 
     public const HttpStatusCode Corrupt = HttpStatusCode.UnprocessableContent;

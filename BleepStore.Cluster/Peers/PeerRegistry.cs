@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Cluster.Peers;
 
 /// <summary>
-/// Combines the configured peers with the last known membership, which is saved in a file. Membership changes therefore need no configuration
-/// changes.
+/// Combines the configured peers with the last known membership, which is saved in a file. The configuration therefore does not have to be
+/// edited when the membership changes.
 /// </summary>
 internal static class PeerRegistry
 {
@@ -14,7 +14,10 @@ internal static class PeerRegistry
     public static ImmutableArray<ClusterPeer> GetPeers(ClusterSettings settings)
         => [.. Read(settings).Concat(settings.Others).Where(peer => peer.Addr != settings.Self.Addr).DistinctBy(peer => peer.Addr)];
 
-    /// <summary>Returns the other nodes of the last known membership. The configuration, in contrast, can still list a removed node.</summary>
+    /// <summary>
+    /// Returns the other nodes of the last known membership. Unlike <see cref="GetPeers"/>, this excludes a removed node that the
+    /// configuration still lists.
+    /// </summary>
     public static ImmutableArray<ClusterPeer> GetMembers(ClusterSettings settings) => [.. Read(settings)];
 
     /// <summary>Saves the current peers.</summary>

@@ -116,7 +116,7 @@ internal sealed class PeerServer : IAsyncDisposable
         PeerProtocol.Health => _health(context),
         { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),
 
-        // Not 404. An older release would take that as proof that this node has no replica of a blob.
+        // Do not return 404. An older release would take a 404 as proof that this node has no replica of a blob.
         _ => Respond(StatusCodes.Status503ServiceUnavailable)(context),
     };
 
