@@ -9,9 +9,9 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Maintenance.Pool;
 
 /// <summary>
-/// Stores the disk pool's state in the metadata. A multipart upload's part counts as in use until the garbage collector removes its
-/// row, because the row does not show whether the upload was aborted or the object was deleted. Queries always read the latest
-/// metadata, even if the current request allows possibly stale local reads.
+/// Stores the disk pool's state in the metadata. A multipart upload's part counts as in use until the garbage collector removes the part's
+/// row. The row alone does not show whether the upload was aborted or the object was deleted. Queries always read the latest metadata, even
+/// if the current request allows possibly stale local reads.
 /// </summary>
 internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider time) : IPoolCatalog
 {
@@ -136,7 +136,10 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
     private static BlobId ParseId(string text)
         => BlobId.TryParse(text, out var id) ? id : throw new MetadataFormatException($"A record of the disk pool has the invalid blob ID '{text}'.");
 
-    /// <summary>Returns the highest generation of each disk, and the row of one node.</summary>
+    /// <summary>
+    /// Returns the highest recorded <see cref="DiskGeneration"/> of each disk. Also returns the row in which <paramref name="node"/>
+    /// records generations, if that row exists.
+    /// </summary>
     private async ValueTask<(Dictionary<DiskId, long> Highest, string? Own)> ReadGenerationRowsAsync(string node, CancellationToken cancellationToken)
     {
         ReadConsistency.IsLocal = false;

@@ -10,7 +10,7 @@ internal sealed partial class PoolMaintenance(PoolObjectStorage pool, LocalDiskS
 {
     public override Task StartAsync(CancellationToken cancellationToken)
     {
-        // Skip the directories that the pool knows as offline disks, because the pool logs those itself.
+        // Skip the directories of offline disks, because the pool logs those disks itself.
         foreach (var directory in disks.Unusable.Where(directory => !disks.Disks.Any(disk => !disk.Status.IsOnline && disk.Status.Path == directory.Path)))
         {
             Log.Unusable(logger, directory.Path, directory.Problem);

@@ -6,7 +6,10 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Disks;
 
-/// <summary>Publishes the state of the pool. Every node of a cluster reports all disks, so that the disks of a stopped node stay visible.</summary>
+/// <summary>
+/// Publishes the state of the disk pool as metrics. Every node of a cluster reports all disks, so that the disks of a stopped node stay
+/// visible.
+/// </summary>
 internal sealed class DiskGauges
 {
     private readonly Meter _meter;

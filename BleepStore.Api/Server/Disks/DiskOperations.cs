@@ -28,7 +28,7 @@ internal static partial class DiskOperations
         }
     }
 
-    /// <summary>States at startup which failures a store with a pool survives.</summary>
+    /// <summary>Reports at startup which failures the store survives. Does nothing if the store has no disk pool.</summary>
     /// <param name="terminal">The terminal that shows the startup banner, or null to use the log.</param>
     public static void AnnounceRedundancy(IServiceProvider services, TextWriter? terminal)
     {

@@ -9,7 +9,7 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Disks;
 
-/// <summary>Describes the disks and the redundancy of any kind of store for operators.</summary>
+/// <summary>Describes a store's disks and redundancy for operators. It supports every kind of store, with or without a disk pool.</summary>
 internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options, MetadataSnapshots? snapshots = null, ClusterMonitor? cluster = null)
 {
     public static string NameOf(DiskState state) => state.ToString().ToLowerInvariant();
@@ -30,7 +30,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         }
         catch (IOException e)
         {
-            // Operators need the state of the disks most when something else is broken too.
+            // Still report the disks. Operators need their state most when something else is broken too.
             status = pool.Status;
             problems.Add($"The counts may be outdated, because the metadata is unavailable: {e.Message}");
         }

@@ -19,7 +19,7 @@ internal sealed record DisksView(string? Code, DiskView[] Disks, RedundancyView 
 internal sealed record DiskView(
     string? Id, string? Node, string? Zone, string Path, string? Device, string State, bool Online, string? Problem, long? CapacityBytes, long? AvailableBytes, bool SafeToRemove)
 {
-    /// <summary>What an operator should know about the change that returned this disk, or null.</summary>
+    /// <summary>A warning for the operator, or null. It is set only in the response to a request that changes the disk.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
 

@@ -3,7 +3,7 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Disks;
 
-/// <summary>States in sentences which failures object data and metadata survive.</summary>
+/// <summary>Builds the sentences that tell operators which failures the object data and the metadata survive.</summary>
 internal static class RedundancyText
 {
     public static string Count(long count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
@@ -42,9 +42,9 @@ internal static class RedundancyText
         return string.Join(' ', sentences);
     }
 
-    /// <summary>Describes the failures that metadata with snapshots survives.</summary>
+    /// <summary>Describes the failures that the metadata survives when it is protected by snapshots.</summary>
     /// <param name="window">The age that the latest snapshot can reach while the metadata changes.</param>
-    /// <param name="devices">The device of each copy.</param>
+    /// <param name="devices">The device that holds each snapshot copy.</param>
     public static string OfSnapshots(string location, TimeSpan window, string[] devices, string metadataDevice)
     {
         if (devices.Length == 0)

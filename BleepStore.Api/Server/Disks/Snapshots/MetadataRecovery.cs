@@ -158,7 +158,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 return false;
             }
 
-            // The database comes last, so an interrupted restore can simply be repeated.
+            // Move the database into place last, so that an interrupted restore can simply be repeated.
             RestoreKeys(info);
             if (new DiskLocations(options).ListPath is { } list && !File.Exists(list))
             {
@@ -194,8 +194,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 options.Metadata with { SqlitePath = RestoredFile, LocalRoot = _workspace }, environment with { MetadataReserveBytes = 0 }, isReadOnly: false, cancellationToken);
             await metadata.VerifyAsync(cancellationToken);
 
-            // Blobs that were written after the snapshot look like the remains of a crash. Marking each boot (server start) as swept, that is, already cleaned
-            // up, keeps the server from removing these blobs.
+            // Blobs that were written after the snapshot look like the remains of a crash. Mark each boot (server start) as already cleaned
+            // up, so that the server does not remove these blobs.
             foreach (var boot in (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);

@@ -18,13 +18,15 @@ namespace BleepStore.Api.Server.Disks.Snapshots;
 internal sealed record SavedSnapshot(SnapshotInfo Info, long Bytes, ImmutableArray<DiskId> Disks, ImmutableArray<DiskId> Drained, DateTimeOffset CurrentAt);
 
 /// <summary>
-/// Keeps snapshots of a single node's metadata on the disks of its pool. The data of deleted objects and the old shards of moved blobs are kept
-/// until a newer snapshot exists, so every object in the latest snapshot stays readable. If the pool is too full for a snapshot, that data is freed.
+/// Keeps snapshots of a single node's metadata on the disks of its pool. The data of deleted objects and the old shards of moved blobs are
+/// kept until a newer snapshot exists, so every object in the latest snapshot stays readable. If the pool is too full for a snapshot, that
+/// data is freed anyway.
 /// </summary>
 [SuppressMessage("Usage", "CA2213", Justification = "The semaphore never allocates a wait handle, and the pin ends with the registry.")]
 internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCondition
 {
-    // These multiples of a snapshot's duration limit the share of time that is spent on snapshots of a large database.
+    // The pause between snapshots is a multiple of a snapshot's duration. This limits the share of time that a large database spends on
+    // snapshots.
     private const int IntervalFactor = 20;
     private const int DeletionFactor = 100;
 
@@ -56,7 +58,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         MetadataDevice = DiskDevice.Of(CanonicalPath.Of(options.Metadata.Directory!));
         _distributor = new SnapshotDistributor(MetadataDevice, _time, logger);
 
-        // The snapshots on the disks are from an earlier run, so nothing may be deleted yet.
+        // The snapshots on the disks are from an earlier run and may refer to deleted data. Keep all data until this run has taken a
+        // snapshot.
         _pin = readers.Enter(publishedSequence: 0);
         _pool.Context.ReleaseCutoff = DateTimeOffset.MinValue;
     }
@@ -76,7 +79,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     /// <summary>The time that the last snapshot took.</summary>
     public TimeSpan Duration => TimeSpan.FromTicks(Volatile.Read(ref _durationTicks));
 
-    /// <summary>Returns true if a server with these options and a pool takes snapshots.</summary>
+    /// <summary>Returns true if these options enable snapshots. Snapshots also require a disk pool.</summary>
     public static bool IsEnabled(BleepStoreOptions options)
         => options is { Cluster: null, Metadata.IsOnDisk: true, Server.IsReadOnly: false } && options.Storage.MetadataSnapshotInterval > TimeSpan.Zero;
 
@@ -154,7 +157,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
             }
             catch (Exception e) when (stoppingToken.IsCancellationRequested || e is IOException)
             {
-                // The health check of the metadata reports a failed query.
+                // Ignore the error. The metadata's own health check reports failed queries.
             }
 
             await Task.Delay(Tick, _time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -198,7 +201,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     private async Task TakeAsync(PoolStatus status, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        // Outdated metadata must not replace the snapshots of the database that owns the disks.
+        // If this metadata is outdated, another database now owns the disks. That database's snapshots must not be replaced.
         if (!await _store.Ownership.VerifyAsync(cancellationToken))
         {
             throw new IOException("The metadata does not own the storage. Run 'bleepstore storage status'.");
@@ -207,7 +210,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         RequireStagingSpace();
         if (_pool.Context.ReleaseCutoff == DateTimeOffset.MaxValue)
         {
-            // The pool was too full for a snapshot, so deleted data is not being kept. Keep it again before the new snapshot starts to depend on it.
+            // The pool was too full for a snapshot, so deleted data is not being kept. Resume keeping deleted data before the new snapshot
+            // is taken, because that snapshot will depend on it.
             Hold(_store.Metadata.PublishedSequence, _pool.Context.ReleaseClock.GetCutoff());
         }
 

@@ -6,13 +6,15 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Disks.Snapshots;
 
-/// <summary>Writes a snapshot to several disks. Each disk gets its own thread, and is given up if it stops making progress.</summary>
+/// <summary>
+/// Writes a snapshot to several disks. Each disk gets its own thread. The write to a disk is abandoned if it stops making progress.
+/// </summary>
 /// <param name="metadataDevice">The device that holds the metadata. Its disks are used last.</param>
 internal sealed partial class SnapshotDistributor(string metadataDevice, TimeProvider time, ILogger logger)
 {
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(15);
 
-    // A call that was given up may still be running. Its disk is skipped until it returns.
+    // An abandoned call may still be running. Its disk is skipped until the call returns.
     private readonly ConcurrentDictionary<string, Task> _calls = new(StringComparer.Ordinal);
 
     /// <summary>Returns the disks that can receive a snapshot.</summary>
@@ -24,7 +26,9 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
     /// </summary>
     public static int CountWanted(PoolStatus status) => Math.Clamp(FindUsable(status).Count, 1, status.Code.Parity + 1);
 
-    /// <summary>Returns the disks that hold the new snapshot. Older snapshots are deleted only after it is durable.</summary>
+    /// <summary>
+    /// Writes the snapshot and returns the disks that hold it. Older snapshots are deleted only after the new snapshot is durable.
+    /// </summary>
     /// <param name="previous">The disks that hold the previous snapshot.</param>
     /// <exception cref="StorageFullException">No disk has enough free space.</exception>
     /// <exception cref="IOException">No copy could be written.</exception>
@@ -45,13 +49,16 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
             throw errors.Find(error => error is StorageFullException) ?? new IOException(errors.FirstOrDefault()?.Message ?? "No disk is online.");
         }
 
-        // If copies are missing, the older snapshots on other disks are better than none.
+        // If too few copies were written, keep the older snapshots on the other disks. An old snapshot is better than none.
         var outdated = written.Count > status.Code.Parity ? status.Disks.Where(disk => disk.Status.IsOnline) : written;
         await Task.WhenAll(outdated.Select(disk => TryRunAsync(disk, onProgress => new SnapshotFolder(disk.Status.Path).KeepOnly(snapshot.Info, onProgress), cancellationToken)));
         return [.. written.Select(disk => disk.Id)];
     }
 
-    /// <summary>Prefers devices that hold neither the metadata nor another copy, and then the disks that already use space for a snapshot.</summary>
+    /// <summary>
+    /// Chooses the disks for more copies. It prefers devices that hold neither the metadata nor another copy. Among those, it prefers the
+    /// disks that hold the previous snapshot.
+    /// </summary>
     public List<DiskReport> Choose(List<DiskReport> candidates, List<DiskReport> written, int count, ImmutableArray<DiskId> previous)
     {
         var chosen = new List<DiskReport>();
@@ -68,7 +75,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
 
     /// <summary>Runs blocking calls to a disk. Returns the error, or null on success.</summary>
     /// <param name="work">
-    /// The calls to run. It receives a progress callback and calls it after each step. The callback throws once the work is given up.
+    /// The calls to run. The delegate receives a progress callback and must call it after each step. The callback throws once the work has
+    /// been abandoned.
     /// </param>
     public async Task<Exception?> TryRunAsync(DiskReport disk, Action<Action> work, CancellationToken cancellationToken)
     {
@@ -114,7 +122,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
 
     private static void Write(StagedSnapshot snapshot, DiskReport disk, Action onProgress)
     {
-        // The new snapshot replaces the old one, so the old one's space counts as free. The disk's reserved space is used only while both exist.
+        // The new snapshot replaces the old one, so the old snapshot's space counts as free. While both snapshots exist, they may use the
+        // disk's reserved space.
         var folder = new SnapshotFolder(disk.Status.Path);
         if (snapshot.Bytes - folder.MeasureBytes() > Math.Max(0, disk.Status.AvailableBytes))
         {

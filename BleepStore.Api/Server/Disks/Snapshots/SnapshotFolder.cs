@@ -31,7 +31,7 @@ internal sealed partial class SnapshotFolder(string disk)
     private const int MaxInfoBytes = 1 << 20;
     private const int BufferBytes = 1 << 20;
 
-    // Frequent syncs keep each call short, so that a slow disk can be told from a hung one.
+    // Frequent syncs keep each call short, so that a slow disk can be distinguished from a hung one.
     private const int BuffersPerSync = 32;
 
     private readonly string _path = Path.Join(disk, Name);
@@ -39,7 +39,7 @@ internal sealed partial class SnapshotFolder(string disk)
     /// <summary>Returns a file's hash. <paramref name="onProgress"/> is called after each block and may throw to cancel.</summary>
     public static string Hash(Stream file, Action onProgress) => Copy(file, target: null, onProgress);
 
-    /// <summary>Writes an owner-only file, syncs it and reads it back from the device.</summary>
+    /// <summary>Writes a file that only its owner can access, syncs the file, and verifies it by reading it back from the device.</summary>
     /// <exception cref="InvalidDataException">The copy does not have the expected hash.</exception>
     public static void CopyVerified(Stream source, string path, string hash, Action onProgress)
     {
@@ -54,7 +54,7 @@ internal sealed partial class SnapshotFolder(string disk)
         }
     }
 
-    /// <summary>Returns null if the directory has no valid description.</summary>
+    /// <summary>Reads a snapshot's <c>snapshot.json</c>. Returns null if that file is missing or invalid.</summary>
     public static SnapshotInfo? FindInfo(string directory)
     {
         try

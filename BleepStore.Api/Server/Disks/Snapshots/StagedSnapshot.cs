@@ -10,8 +10,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Disks.Snapshots;
 
 /// <summary>
-/// A consistent copy of the metadata and its root keys that is ready to be written to the disks. The copy is made next to the database, so that a
-/// hung disk cannot keep a read transaction open. Disposal deletes it.
+/// A consistent copy of the metadata and its root keys, ready to be written to the disks. The copy is first made next to the database, so
+/// that a hung disk cannot keep a read transaction open. Disposing this object deletes the copy.
 /// </summary>
 internal sealed class StagedSnapshot : IDisposable
 {
