@@ -23,8 +23,8 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
     public ExceptionDispatchInfo? SourceError { get; private set; }
 
     /// <summary>
-    /// Reads the next chunk. Call it once before sending the request. A request for an empty shard has no body, so it could not be aborted
-    /// later if the source failed.
+    /// Reads the next chunk. Call it once before sending the request, so that an empty source that fails prevents the request. The request
+    /// for an empty shard has no body, so it is complete as soon as it is sent and cannot be aborted.
     /// </summary>
     public async ValueTask FillAsync(CancellationToken cancellationToken)
     {

@@ -11,7 +11,10 @@ internal sealed record Eviction(DiskId Source, HashSet<DiskId> Excluded);
 /// the blob's locator.
 /// </summary>
 /// <param name="Code">The blob's code after the repair.</param>
-/// <param name="Existing">The slots that already hold shards of that code. There may be more or fewer slots than the code has.</param>
+/// <param name="Existing">
+/// The blob's current slots. Empty if the repair changes the number of data shards, because no current shard can then be reused. The
+/// array's length can differ from the number of shards in <paramref name="Code"/>.
+/// </param>
 /// <param name="Keepers">For each slot, the disk that keeps its existing shard (the keeper), if any.</param>
 /// <param name="Targets">For each slot, the disk that receives a new shard (the target), if any.</param>
 internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existing, DiskId[] Keepers, IDisk?[] Targets)
