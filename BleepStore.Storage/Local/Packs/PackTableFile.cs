@@ -13,7 +13,7 @@ namespace BleepStore.Storage.Local.Packs;
 /// <code>
 /// header    64 bytes:
 ///             0  magic         "BleepIdx"
-///             8  version       u16, 1
+///             8  version       u16, 2
 ///            10  header size   u16, 64
 ///            12  flags         u32, 1 if the pack is corrupt
 ///            16  pack id       16 bytes, to detect a stale table after compaction
@@ -21,8 +21,9 @@ namespace BleepStore.Storage.Local.Packs;
 ///            36  zero          24 bytes
 ///            60  checksum      of the preceding 60 bytes and all entries
 /// entries   32 bytes each: blob id (16), original and current offset (u32 each, in sectors), length (u32), zero (u32)
-/// states    1 byte each, not in the checksum: 0 for a live blob, 1 for a dead one
+/// states    1 byte each, not in the checksum: 2 for a live blob, 1 for a dead one
 /// </code>
+/// No state is zero, because a sector that a power loss left unwritten reads as zeros. Version 1, which is still read, used 0 for a live blob.
 /// A deletion is synced first to the pack and then to this file. It is acknowledged only after both syncs. A power loss between the two
 /// syncs leaves the blob listed as live in this file. The unacknowledged deletion is later retried, and the retry corrects this file.
 /// </remarks>
@@ -30,7 +31,8 @@ internal static class PackTableFile
 {
     private const int HeaderSize = 64;
     private const int EntrySize = 32;
-    private const ushort Version = 1;
+    private const ushort Version = 2;
+    private const ushort FirstVersion = 1;
     private const int VersionOffset = 8;
     private const int HeaderSizeOffset = 10;
     private const int FlagsOffset = 12;
@@ -38,6 +40,7 @@ internal static class PackTableFile
     private const int CountOffset = 32;
     private const int ChecksumOffset = 60;
     private const byte Dead = 1;
+    private const byte Live = 2;
 
     private static ReadOnlySpan<byte> Magic => "BleepIdx"u8;
 
@@ -55,7 +58,7 @@ internal static class PackTableFile
         for (int i = 0; i < entries.Length; i++)
         {
             WriteEntry(bytes.AsSpan(HeaderSize + (i * EntrySize), EntrySize), entries[i]);
-            bytes[HeaderSize + (entries.Length * EntrySize) + i] = entries[i].IsDead ? Dead : (byte)0;
+            bytes[HeaderSize + (entries.Length * EntrySize) + i] = entries[i].IsDead ? Dead : Live;
         }
 
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(ChecksumOffset), Checksum(bytes, entries.Length));
@@ -124,11 +127,12 @@ internal static class PackTableFile
             return null;
         }
 
+        byte live = BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(VersionOffset)) == FirstVersion ? (byte)0 : Live;
         var table = new PackTable((BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(FlagsOffset)) & 1) != 0);
         for (int i = 0; i < count; i++)
         {
             byte state = bytes[HeaderSize + (count * EntrySize) + i];
-            if (state > Dead)
+            if (state != live && state != Dead)
             {
                 return null;
             }
@@ -143,7 +147,7 @@ internal static class PackTableFile
     {
         count = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(CountOffset));
         return bytes.AsSpan().StartsWith(Magic)
-            && BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(VersionOffset)) == Version
+            && BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(VersionOffset)) is FirstVersion or Version
             && BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(HeaderSizeOffset)) == HeaderSize
             && BinaryPrimitives.ReadUInt128BigEndian(bytes.AsSpan(IdOffset)) == packId
             && bytes.Length == HeaderSize + ((long)count * (EntrySize + 1))

@@ -1,4 +1,6 @@
+using System.Buffers.Binary;
 using BleepStore.Storage;
+using BleepStore.Storage.Checksums;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 
@@ -209,6 +211,41 @@ public sealed class PackCorruptionTests
         File.Delete(table);
         (await store.ListAsync()).ShouldBe(blobs, ignoreOrder: true);
         (await File.ReadAllBytesAsync(table, Token)).ShouldBe(good);
+    }
+
+    [Fact]
+    public async Task A_table_that_lost_its_last_sector_does_not_list_deleted_blobs()
+    {
+        // The header and 14 entries fill the first sector, so the second one holds only the states.
+        await using var store = new LocalStore(packs: Options);
+        var blobs = await Task.WhenAll(Enumerable.Range(0, 14).Select(_ => store.WriteAsync(100).AsTask()));
+        await store.Storage.DeleteAsync(blobs[0], Token);
+        await store.RestartAsync();
+        var table = Path.ChangeExtension(store.PackFiles().ShouldHaveSingleItem(), ".idx");
+        byte[] bytes = await File.ReadAllBytesAsync(table, Token);
+        Array.Clear(bytes, PackLayout.Sector, blobs.Length);
+        await File.WriteAllBytesAsync(table, bytes, Token);
+
+        (await store.ListAsync()).ShouldBe(blobs[1..], ignoreOrder: true);
+        await Task.WhenAll(blobs[1..].Select(blob => store.Storage.DeleteAsync(blob, Token).AsTask()));
+        store.PackFiles().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_table_of_version_1_is_used_without_being_rebuilt()
+    {
+        await using var store = new LocalStore(packs: Options);
+        var (live, deleted) = (await store.WriteAsync(100), await store.WriteAsync(100));
+        await store.Storage.DeleteAsync(deleted, Token);
+        await store.RestartAsync();
+        var table = Path.ChangeExtension(store.PackOf(live).Path, ".idx");
+        byte[] bytes = await File.ReadAllBytesAsync(table, Token);
+        (bytes[8], bytes[^2]) = (1, 0);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(60), Crc32C.Append(Crc32C.Append(0, bytes.AsSpan(0, 60)), bytes.AsSpan(64, 64)));
+        await File.WriteAllBytesAsync(table, bytes, Token);
+
+        (await store.ListAsync()).ShouldBe([live]);
+        (await File.ReadAllBytesAsync(table, Token)).ShouldBe(bytes);
     }
 
     [Fact]
