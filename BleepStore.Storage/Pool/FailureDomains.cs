@@ -27,8 +27,8 @@ internal sealed class FailureDomains
         _sizes = SizesBy(_domainOf);
         if (configured is { } wanted && !Fits(wanted) && Count(NodeOf) == 1 && members.Length >= wanted.Width)
         {
-            // The configured code has more shards than the devices can hold independently, so each disk becomes a domain. GetTolerance reports how many device
-            // failures a blob still survives.
+            // With the configured code, there are too few devices for every blob to survive the loss of any one device. Treat each
+            // disk as a domain instead. GetTolerance reports how many device failures a blob still survives.
             _domainOf = DiskOf;
             _sizes = SizesBy(_domainOf);
         }

@@ -44,7 +44,8 @@ internal static class ShardWriter
             throw;
         }
 
-        // A local disk does file I/O on the calling thread, which must not hold up the other targets.
+        // Writing to a local disk can block the calling thread. If there are several targets, start each local upload on the thread
+        // pool, so that it does not delay the other uploads.
         void Start(ShardUpload upload) => upload.Start(
             Shard.IdOf(blob, code, upload.Index), length is { } known ? code.ShardLength(known) : null, isRepair,
             mayBlock: upload.Disk is not ILocalDisk || targets.Count == 1);

@@ -5,7 +5,8 @@ using System.Text;
 namespace BleepStore.Api.Wire.Xml;
 
 /// <summary>
-/// A minimal UTF-8 XML writer. It replaces XmlWriter, which would take as long as the metadata query for a listing with 10,000 elements.
+/// A minimal UTF-8 XML writer. XmlWriter is too slow: writing a listing of 10,000 elements with it would take as long as
+/// reading that listing from the metadata.
 /// Output uses small pooled buffers so that the pool does not retain large arrays. Dispose returns the buffers to the pool.
 /// Element names are not escaped, so the caller must validate any name that comes from a user.
 /// </summary>
