@@ -38,7 +38,7 @@ internal sealed record CommitRecord(ReadOnlyMemory<byte> Head, long Epoch)
         var reader = RowRecord.Open(RowRecord.Verify(bytes).Span);
         while (reader.Next(out var field))
         {
-            // A value belongs only to the field that follows it.
+            // Each Value field comes directly before its key field. Reset the value so that a later key does not reuse it.
             var preceding = value;
             value = ReadOnlyMemory<byte>.Empty;
             switch (field)

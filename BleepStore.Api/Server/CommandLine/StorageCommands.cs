@@ -26,7 +26,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
     [
         new Command(
             "storage",
-            "Show or change which metadata database owns the object data. A server may delete object data only if it uses that database.")
+            "Show or change which metadata database owns the object data. Only servers that use that database can delete the data.")
         {
             cli.CreateAdmin("status", "Show whether a running server's metadata matches its storage. Exits 1 if it does not.", [], PrintStatusAsync),
             cli.CreateConfigured("claim", "Make this metadata database the owner of the storage, so that deleting objects frees space again.", [_offline, _force, cli.AdminUrl], ClaimAsync),
