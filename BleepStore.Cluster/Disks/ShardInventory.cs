@@ -46,7 +46,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
         {
             if (found[disk.Id] < recorded.GetValueOrDefault(disk.Id))
             {
-                Log.Searching(pool.Context.Logger, disk.Status.Path, "has lost shards or was restored from a snapshot");
+                Log.Searching(pool.Context.Logger, disk.Status.Path, "the disk has lost shards or was restored from a snapshot");
                 suspects.Add(disk);
             }
             else if (await LacksShardAsync(disk, sample, cancellationToken))
@@ -55,7 +55,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
                 // because repair may restore the sampled shards before the search has finished.
                 recorded[disk.Id] = found[disk.Id] + 1;
                 await _catalog.RecordGenerationsAsync(node, recorded, cancellationToken);
-                Log.Searching(pool.Context.Logger, disk.Status.Path, "has lost shards");
+                Log.Searching(pool.Context.Logger, disk.Status.Path, "the disk has lost shards");
                 suspects.Add(disk);
             }
         }
@@ -162,7 +162,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
         [LoggerMessage(EventId = 4932, Message = "Failed to {Action}; retrying: {Reason}")]
         public static partial void Failed(ILogger logger, LogLevel level, string action, string reason);
 
-        [LoggerMessage(4980, LogLevel.Warning, "Disk {Path} {Evidence}; searching the metadata of all blobs for missing shards")]
+        [LoggerMessage(4980, LogLevel.Warning, "Searching the metadata of all blobs for shards missing from disk {Path}: {Evidence}")]
         public static partial void Searching(ILogger logger, string path, string evidence);
     }
 }

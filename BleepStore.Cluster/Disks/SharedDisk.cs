@@ -3,7 +3,7 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>A disk of this node as the cluster uses it. Its status names the node and zone, and its repairs are counted.</summary>
+/// <summary>Wraps a local disk to add this node's ID and zone to the disk's status and to count repaired shards.</summary>
 internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounter repairs) : ILocalDisk
 {
     public ILocalDisk Inner => disk;
