@@ -37,12 +37,16 @@ internal sealed class FormatFixture : IDisposable
     ];
 
     /// <summary>Runs a CLI command, which must succeed.</summary>
-    public static async Task RunAsync(Dictionary<string, string?> settings, params string[] arguments)
+    public static Task RunAsync(Dictionary<string, string?> settings, params string[] arguments) => RunAsync(ExitCodes.Success, settings, arguments);
+
+    /// <summary>Runs a CLI command and checks its exit code. Returns its output.</summary>
+    public static async Task<string> RunAsync(int expectedExitCode, Dictionary<string, string?> settings, params string[] arguments)
     {
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
         var exitCode = await CommandLineApp.RunAsync(arguments, settings.ToDictionary(pair => pair.Key, pair => pair.Value!), output, errors);
-        exitCode.ShouldBe(ExitCodes.Success, output.ToString() + errors);
+        exitCode.ShouldBe(expectedExitCode, output.ToString() + errors);
+        return output.ToString();
     }
 
     public string Join(params ReadOnlySpan<string> parts) => _directory.Join(parts);

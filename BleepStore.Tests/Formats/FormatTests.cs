@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Api.Rules.Content;
 using BleepStore.Api.Rules.Quotas;
+using BleepStore.Api.Server.CommandLine;
 using BleepStore.Events;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Local;
@@ -55,7 +56,9 @@ public sealed class FormatTests
         // Offline commands find the disks without the setting.
         await FormatFixture.RunAsync(fixture.GetSettings(), "scrub");
         Directory.Delete(fixture.Join("objects"), recursive: true);
-        await FormatFixture.RunAsync(fixture.GetSettings(), "fsck", "--deep");
+
+        // The check fails because a disk is offline. Its last line would count the damaged objects if there were any.
+        (await FormatFixture.RunAsync(ExitCodes.DamageFound, fixture.GetSettings(), "fsck", "--deep")).ShouldMatch(@"(?s)offline disks.* read: did not complete");
     }
 
     [Fact]
