@@ -7,9 +7,9 @@ namespace BleepStore.Cluster.Log;
 /// clock against this time before it deletes data by age.
 /// </summary>
 /// <remarks>
-/// There is one exception. This node's clock may be slow if it matches the cluster's time, but the clocks of a majority do not confirm that
-/// time. In that case, the result is the time of the peer that is furthest ahead, so that retention and expiration periods do not start too
-/// early. A period ends only when it has also ended by this node's own clock, so a minority of wrong clocks cannot shorten it.
+/// There is one exception. Suppose that this node's own clock decides the cluster's time, and that too few other clocks agree with it. This
+/// node's clock may then be slow, so the result is the time of the clock that is furthest ahead. Otherwise, a retention or expiration period
+/// could be recorded as starting too early. A fast peer cannot shorten a period, because the period must also have ended by this node's clock.
 /// </remarks>
 internal static class QuorumTime
 {
