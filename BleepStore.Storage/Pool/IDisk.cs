@@ -88,9 +88,9 @@ internal interface ILocalDisk : IDisk
     void MarkChecked(long generation, long recorded);
 
     /// <summary>
-    /// Makes <see cref="IDisk.VerifyAsync"/> and repair writes of a shard wait until the result is disposed. Deletion does not wait. The
-    /// lock's holder can therefore check that a shard is no longer needed and then delete it. No repair can start to rely on the shard
-    /// between these two steps.
+    /// Locks a shard until the result is disposed. The lock blocks <see cref="IDisk.VerifyAsync"/> and writes by a repair, but not
+    /// deletion. The lock's holder can therefore check that the shard is no longer needed and then delete it. No repair can start to rely
+    /// on the shard between these two steps.
     /// </summary>
     ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken);
 }

@@ -198,7 +198,7 @@ public sealed class DiskCommandTests
         => RedundancyText.OfQuorum([.. zones.Select(zone => zone == '-' ? null : $"{zone}")]).ShouldEndWith(expected);
 
     [Theory]
-    [InlineData("abc", "even with any 2 disks, 'bleepstore disk restore-metadata' recovers all but about the last 5 minutes of changes.")]
+    [InlineData("abc", "except for about the last 5 minutes of changes. This works even if you also lose any 2 snapshot disks.")]
     [InlineData("aam", "Some copies share a device, so it survives the loss of any 1 device.")]
     [InlineData("mm", "does not survive the loss of that device.")]
     public void Snapshots_count_only_devices_other_than_that_of_the_metadata(string devices, string expected)

@@ -52,12 +52,12 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         var inline = Math.Min(options.Storage.EffectiveInlineThreshold, store.Metadata.MaxInlineBytes);
         var metadata = options switch
         {
-            { Cluster.Etcd: not null } => "The external etcd stores it, and survives the loss of a minority of its members. Every node has a replica.",
+            { Cluster.Etcd: not null } => "It is stored in the external etcd, which survives the loss of a minority of the etcd members. Every node has a replica.",
             { Cluster: not null } => RedundancyText.OfQuorum(ListVoterZones()),
             { Metadata.Engine: MetadataEngine.Memory } => "It is kept in memory and is lost when the server stops.",
             { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, and survives only the failures that this database survives.",
-            _ when snapshots is null => $"It has one copy, {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",
-            _ when snapshots.Error is not null => $"It has one current copy, {options.Metadata.Location}. Snapshots are failing, so the loss of that disk loses all changes since the last one.",
+            _ when snapshots is null => $"It has one copy, in {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",
+            _ when snapshots.Error is not null => $"It has one current copy, in {options.Metadata.Location}. Snapshots are failing. If the metadata disk is lost, all changes since the last snapshot are lost too.",
             _ => RedundancyText.OfSnapshots(options.Metadata.Location, snapshots.Interval + snapshots.Duration, snapshots.ListDevices(status!), snapshots.MetadataDevice),
         };
         return new RedundancyView(

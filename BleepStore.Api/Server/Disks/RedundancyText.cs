@@ -43,19 +43,19 @@ internal static class RedundancyText
     }
 
     /// <summary>Describes the failures that the metadata survives when it is protected by snapshots.</summary>
-    /// <param name="window">The age that the latest snapshot can reach while the metadata changes.</param>
+    /// <param name="window">The longest period of recent changes that can be missing from the latest snapshot.</param>
     /// <param name="devices">The device that holds each snapshot copy.</param>
     public static string OfSnapshots(string location, TimeSpan window, string[] devices, string metadataDevice)
     {
         if (devices.Length == 0)
         {
-            return $"It has one copy, {location}. No disk with a snapshot is online, so it does not survive the loss of that disk.";
+            return $"It has one copy, in {location}, and does not survive the loss of that disk. No disk with a snapshot is online.";
         }
 
         var (others, seconds) = (devices.Except([metadataDevice], StringComparer.Ordinal).Count(), (long)window.TotalSeconds + 1);
         var age = seconds < 120 ? Count(seconds, "second") : Count((long)Math.Round(window.TotalMinutes), "minute");
         var text = $"It is stored in {location}, with snapshots on {Count(devices.Length, "disk")}. "
-            + $"If it is lost{(devices.Length > 1 ? $", even with any {Count(devices.Length - 1, "disk")}" : "")}, 'bleepstore disk restore-metadata' recovers all but about the last {age} of changes.";
+            + $"If it is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes.{(devices.Length > 1 ? $" This works even if you also lose any {Count(devices.Length - 1, "snapshot disk")}." : "")}";
         return others == devices.Length ? text
             : others == 0 ? $"{text} All snapshots are on the same device as the metadata, so it does not survive the loss of that device."
             : $"{text} Some copies share a device, so it {Survives(others, "device")}.";
