@@ -53,7 +53,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
     /// <summary>True for a CLI command that reads the replica file of the running server.</summary>
     public bool IsBorrowed => _lock is null;
 
-    /// <summary>True if the node has rows, even if they do not match the current log.</summary>
+    /// <summary>True if this node's replica file contains metadata, even if that metadata does not match the current commit log.</summary>
     public bool HasRows => _directory.HasRows;
 
     /// <summary>The last position made durable by <see cref="Sync"/>.</summary>
@@ -281,7 +281,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
                 await commits.AddAsync(entry, _file!, cancellationToken);
             }
 
-            // A new, empty replica file can serve reads from now on, because the log is delivering all commits, starting with the first.
+            // If the replica file started empty, enable reads now. The log is replaying from its first commit, so no commit is missing.
             View.Begin(_file!);
             View.OnReceived(commits.Position);
             while (commits.IsFull)

@@ -25,7 +25,7 @@ internal sealed class ReplicaDirectory(string path)
     /// </summary>
     public bool IsRecovering => File.Exists(RecoveryMarker);
 
-    /// <summary>True if the replica has rows or cannot be read.</summary>
+    /// <summary>True if the replica file contains metadata or cannot be read.</summary>
     public bool HasRows
     {
         get
