@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>One node's share of the repair queue.</summary>
-/// <param name="Missing">The number of under-replicated blobs that the node can help repair by storing a missing shard.</param>
+/// <param name="Missing">The number of under-replicated blobs whose missing shard could be placed on the node.</param>
 /// <param name="Suspect">The shards on the node's online disks that were found corrupt or absent.</param>
 /// <param name="IsDispensable">True only if every blob stays readable without the node.</param>
 internal readonly record struct NodeShards(long Missing, long Suspect, bool IsDispensable);

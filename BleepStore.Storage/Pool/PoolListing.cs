@@ -7,10 +7,10 @@ internal static class PoolListing
 {
     private const int BatchSize = 256;
 
-    /// <summary>Lists the online disks one after another.</summary>
+    /// <summary>Lists the blobs on the online disks, one disk at a time.</summary>
     /// <remarks>A blob that is not in use has no locator in the metadata. It is listed last, with a placement built from the shards that were found.</remarks>
     /// <exception cref="StorageUnavailableException">
-    /// Some disks are offline. The exception is thrown after the other disks have been listed.
+    /// Some disks are offline. The exception is thrown after the blobs on the online disks have been listed.
     /// </exception>
     public static async IAsyncEnumerable<StoredBlob> ListAsync(PoolContext pool, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -11,7 +11,10 @@ internal sealed class ShardRescue(PoolContext pool)
     private int _lastSearch;
     private BlobId? _resumeAfter;
 
-    /// <summary>Lists all disks if the unreadable blobs or the disks have changed since the last search. Returns true if it rescued a blob.</summary>
+    /// <summary>
+    /// Searches the online disks for the shards of unreadable blobs. Skips the search if neither those blobs nor the disks have changed
+    /// since the last search. Returns true if it rescued a blob.
+    /// </summary>
     public async ValueTask<bool> RunPassAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
@@ -40,7 +43,8 @@ internal sealed class ShardRescue(PoolContext pool)
         return rescued > 0;
     }
 
-    // Returns true if too few shards remain to read the blob. Shards on an offline disk count if the disk is active, because it is expected to return.
+    // Returns true if too few shards remain to read the blob. An offline disk whose state is still DiskState.Active is expected to
+    // return, so its shards count as available.
     private static bool IsStranded(PoolLayout layout, Placement placement)
         => placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.Map.Find(slot.Disk)?.State == DiskState.Active) < placement.DataShards;
 

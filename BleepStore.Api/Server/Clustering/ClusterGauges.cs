@@ -27,7 +27,7 @@ internal sealed class ClusterGauges
         }
 
         AddFlag("bleepstore_cluster_repairing", "1 while this node is looking for absent shards, or has missing or corrupt ones.", () => replicas.Describe().IsRepairing);
-        Add("bleepstore_cluster_missing_replicas", "Under-replicated blobs that this node can help repair by storing a missing shard.", () => replicas.Describe().Missing);
+        Add("bleepstore_cluster_missing_replicas", "Under-replicated blobs whose missing shard could be placed on this node.", () => replicas.Describe().Missing);
         Add("bleepstore_cluster_corrupt_replicas", "Corrupt or absent shards on this node that await repair.", () => replicas.Describe().Corrupt);
         Add("bleepstore_cluster_lost_blobs", "Blobs that have too few intact shards to be restored.", () => replicas.Describe().Lost);
         Add("bleepstore_cluster_scrub_age_seconds", "Time since this node's last complete scrub, or its first startup.", () => (long)checks.Progress.Age.TotalSeconds);
