@@ -28,7 +28,9 @@ internal static class PrefixListing
     }
 
     /// <summary>One page of versions and delete markers.</summary>
-    /// <param name="marker">The version identified by the query's version id marker, or null if it is unset or deleted.</param>
+    /// <param name="marker">
+    /// The version that the query's version id marker refers to. Null if the query has no such marker or the version has been deleted.
+    /// </param>
     public static VersionPage ListVersions(IKeyCursor<ListedVersion> cursor, VersionListQuery query, ObjectRecord? marker)
     {
         KeyBound? within = null;
@@ -47,10 +49,8 @@ internal static class PrefixListing
         return new VersionPage(page.Rows, page.CommonPrefixes, page.IsTruncated, page.IsTruncated ? page.Last : null, nextVersionId);
     }
 
-    /// <summary>
-    /// Computes where a page starts: after the marker key, or at the position <paramref name="within"/> if the page resumes partway through that
-    /// key's rows.
-    /// </summary>
+    /// <summary>Computes where a page starts. A page normally starts after the marker key.</summary>
+    /// <param name="within">The start position for a page that resumes partway through the marker key's rows; otherwise null.</param>
     private static KeyBound Start(string prefix, string delimiter, string? after, KeyBound? within)
     {
         if (after is null || KeyOrder.Compare(after, prefix) < 0)

@@ -15,7 +15,7 @@ internal sealed record PoolOptions
     /// <summary>The limit on the blob data that repair processes per second, or 0 for no limit.</summary>
     public long RepairBytesPerSecond { get; init; } = 200L << 20;
 
-    /// <summary>The time for which a shard is kept after it has moved, because restored metadata may still refer to it.</summary>
+    /// <summary>How long the old copy of a moved shard is kept. Restored metadata may still refer to that copy.</summary>
     public TimeSpan ReleaseDelay { get; init; }
 
     /// <summary>True to leave the metadata and the disks unchanged.</summary>

@@ -8,13 +8,13 @@ internal enum DiskState
     /// <summary>Receives new shards.</summary>
     Active,
 
-    /// <summary>Its shards are moving to other disks.</summary>
+    /// <summary>The disk's shards are moving to other disks.</summary>
     Draining,
 
-    /// <summary>No blob needs it, so it can be removed.</summary>
+    /// <summary>No blob needs the disk, so the disk can be removed.</summary>
     Drained,
 
-    /// <summary>It was offline for too long or was replaced. Its shards are rebuilt on other disks.</summary>
+    /// <summary>The disk was offline for too long or was replaced. Its shards are rebuilt on other disks.</summary>
     Failed,
 }
 
