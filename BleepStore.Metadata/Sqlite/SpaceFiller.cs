@@ -4,8 +4,9 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// Gradually fills a file with random bytes on a background thread. The first bytes hold the file's own inode number, so a different inode
-/// number reveals that the file is a copy. A copy may share blocks with the original, in which case it reserves no space.
+/// Gradually fills the <see cref="SpaceReserve"/> file with random bytes on a background thread, so that the file occupies disk space.
+/// A copied file may share its blocks with the original and occupy no space of its own. To detect a copy, the filler writes the file's
+/// inode number at the start of the file, and <see cref="IsFilled"/> compares that number with the current inode number.
 /// </summary>
 internal sealed class SpaceFiller : IDisposable
 {

@@ -123,8 +123,9 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         return AdminResponse.Ok(await FindAsync(added.Id.ToString(), cancellationToken));
     }
 
-    // Finds the result of an earlier replacement, so that an interrupted command can be repeated. If that rebuild is over and another disk is offline, the
-    // operator has more likely mistyped the path.
+    // Finds the new disk that an earlier replace command added at this path, so that an interrupted command can be repeated.
+    // Returns null if the new disk is already rebuilt and another disk is offline. In that case, the operator probably meant the
+    // offline disk and mistyped the path.
     private IDisk? FindReplacement(string path)
         => store.Disks!.Disks.FirstOrDefault(disk => disk.Status is { IsOnline: true, Replaces.IsNone: false } status && status.Path == path
             && (store.Pool!.Context.Layout.Map.Find(status.Replaces) is not null || store.Disks.Unusable.IsEmpty));

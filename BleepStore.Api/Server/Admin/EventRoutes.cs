@@ -127,7 +127,7 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
     /// <param name="DeadLetters">The number of dead-lettered events.</param>
     /// <param name="OldestAt">The time of the oldest pending event.</param>
     /// <param name="IsFull">True while a target's backlog is full and the server rejects writes that generate events for it.</param>
-    /// <param name="Targets">The counts for each target, since the start of the server that delivers the events.</param>
+    /// <param name="Targets">The delivery counts for each target. They reset when the server that delivers events restarts.</param>
     internal sealed record EventsView(long Pending, long DeadLetters, DateTimeOffset? OldestAt, bool IsFull, ImmutableArray<TargetView> Targets);
 
     internal sealed record TargetView(string Name, long Delivered, long Refused, string? Fault);
