@@ -21,7 +21,7 @@ internal sealed class LoadOptions
     private readonly Option<string> _form = new("--form")
     {
         HelpName = "FORM",
-        Description = "Signing mode: presigned, unsigned (header), sha256 (header), signed-chunks or trailer",
+        Description = "How uploads are signed: presigned (URL), unsigned (UNSIGNED-PAYLOAD), sha256 (payload hash), signed-chunks or trailer",
         DefaultValueFactory = _ => "presigned",
     };
 
@@ -47,7 +47,7 @@ internal sealed class LoadOptions
     private readonly Option<double> _warmup = new("--warmup") { HelpName = "N", Description = "Warmup time in seconds", DefaultValueFactory = _ => 2 };
     private readonly Option<int?> _requests = new("--requests") { HelpName = "N", Description = "Stop after this many requests and skip the warmup" };
     private readonly Option<int?> _rounds = new("--rounds") { HelpName = "N", Description = "Runs per server (default: 1, or 5 with --peer)" };
-    private readonly Option<bool> _unprepared = new("--unprepared") { Description = "Do not create test data. Use this if the data exists or the server was started with 'spike'" };
+    private readonly Option<bool> _unprepared = new("--unprepared") { Description = "Do not create test data. Use this if the data exists or the target is a baseline server from the 'spike' command" };
 
     public LoadOptions()
     {

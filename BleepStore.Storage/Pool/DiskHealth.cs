@@ -17,7 +17,8 @@ internal sealed class DiskHealth
     private readonly CancellationTokenSource _failed = new();
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // For each running call, the value of _probes when the call started. The oldest call is first. Unlike a clock, the count stands still while the process is suspended.
+    // The start time of each running call, oldest first. Time is measured as the number of probes (periodic health checks) so far.
+    // A clock would keep running while the process is suspended, which would make a healthy disk appear hung.
     private readonly LinkedList<long> _calls = new();
     private long _probes;
     private int _writeErrors;

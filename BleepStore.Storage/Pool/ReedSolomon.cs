@@ -5,7 +5,9 @@ using System.Runtime.Intrinsics;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Computes some frames of a stripe from k other frames: parity from data, or lost data from any k intact frames. Thread-safe.</summary>
+/// <summary>
+/// Computes a stripe's parity frames from its k data frames, or restores lost data frames from any k intact frames. Thread-safe.
+/// </summary>
 /// <remarks>
 /// Parity shard r is the sum over the data shards c of shard c times 1 / (r xor c) in <see cref="GaloisField"/>, where r counts from k.
 /// This Cauchy matrix is part of the stored format, and equals that of ISA-L's <c>gf_gen_cauchy1_matrix</c>.

@@ -51,7 +51,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     /// <summary>Returns a shard's cursor if the latest fetch got its frame.</summary>
     public ShardCursor? FindIntact(int shard) => _states[shard] == FrameState.Intact ? _cursors[shard] : null;
 
-    /// <summary>Fetches either the needed frames or any k frames of the stripe. Returns false if neither is possible.</summary>
+    /// <summary>Fetches either the needed frames or enough frames to decode the stripe. Returns false if neither is possible.</summary>
     public async ValueTask<bool> FetchAsync(StripeRange needed, CancellationToken cancellationToken)
     {
         while (true)
@@ -222,7 +222,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts to fetch the best untried shard. Does nothing if k frames are already intact or expected to arrive in time.
+    /// Starts to fetch the best untried shard. Does nothing if enough frames to decode the stripe are intact or expected in time.
     /// </summary>
     private bool StartAny(StripeRange needed)
     {
