@@ -19,6 +19,9 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             var layout = pool.Layout;
             var isOutage = layout.Map.Disks.Any(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id));
             var (queued, offline) = (_queued ?? new Counts(), isOutage ? _onOfflineDisks : null);
+
+            // A change of the disks moves blobs into the repair queue. Adding a count from before that change would count them twice.
+            offline = offline?.SurveyedEpoch == layout.Map.Epoch ? offline : null;
             var status = new PoolStatus(layout.Code, layout.Domains.GetTolerance(), [.. layout.Map.Disks.Where(IsListed).Select(Describe)])
             {
                 UnderReplicated = Sum(queued.UnderReplicated, offline?.UnderReplicated),
@@ -65,7 +68,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     /// <summary>Counts the blobs that are not queued but have shards on disks that have been offline for a while.</summary>
     public async ValueTask CountOfflineAsync(CancellationToken cancellationToken)
     {
-        var (layout, counts) = (pool.Layout, new Counts());
+        var layout = pool.Layout;
+        var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch };
         if (IsLongOutage())
         {
             await foreach (var blob in pool.ListBlobsAsync(cancellationToken).TakeWhile(_ => IsLongOutage()))
@@ -85,7 +89,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     {
         if (status.Lost.Blobs > 0)
         {
-            yield return $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored. Run 'bleepstore scrub' to list the affected objects.";
+            yield return $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored. Start a scrub with POST /admin/scrub to list the affected objects.";
         }
 
         if (status.Unreadable.Blobs > status.Lost.Blobs)
@@ -116,7 +120,9 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             }
             else if (entry.State == DiskState.Draining && !disk.Status.IsOnline)
             {
-                yield return $"The shards of disk {entry} are being rebuilt on other disks.";
+                yield return status.Lost.Blobs > 0
+                    ? $"Disk {entry} is offline. Its shards are rebuilt on other disks, except those of blobs that cannot be restored."
+                    : $"The shards of disk {entry} are being rebuilt on other disks.";
             }
         }
 

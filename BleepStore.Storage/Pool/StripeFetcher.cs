@@ -90,7 +90,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     {
         var detail = FormattableString.Invariant($"stripe {stripe} has {Count(FrameState.Intact)} readable shards and needs {_dataShards}");
         return Array.IndexOf(_states, FrameState.Unavailable) is >= 0 and var index
-            ? new StorageUnavailableException($"Blob {_blob} cannot be read while a disk is unavailable: {detail}.", innerException: _cursors[index].Failure)
+            ? new StorageUnavailableException($"Blob {_blob} cannot be read, because too many of its disks are offline or were replaced: {detail}.", innerException: _cursors[index].Failure)
             : new BlobCorruptException(_blob, detail, IsAbsent);
     }
 

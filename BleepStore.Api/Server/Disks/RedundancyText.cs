@@ -31,7 +31,8 @@ internal static class RedundancyText
 
         if (members.Count(disk => !disk.Status.IsOnline && (disk.State == DiskState.Active || status.IsSurveying || status.Queued.Blobs > 0)) is > 0 and var offline)
         {
-            sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, so it survives fewer further failures.");
+            var effect = status.Unreadable.Blobs > 0 ? "and some objects cannot be read" : "so it survives fewer further failures";
+            sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, {effect}.");
         }
 
         if (status.UnderReplicated.Blobs > 0)

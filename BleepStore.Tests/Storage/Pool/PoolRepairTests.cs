@@ -47,6 +47,23 @@ public sealed class PoolRepairTests : PoolTest
         Pool.Status.Problems.ShouldBe(["5 blobs have reduced redundancy.", "Disk 00000003 (c:/mnt/d3) is offline: It is unplugged."]);
     }
 
+    [Fact]
+    public async Task A_blob_is_counted_once_after_one_of_its_offline_disks_is_declared_failed()
+    {
+        await StartAsync("abcd", "1+3");
+        await FillAsync(4);
+        await SettleAsync();
+        Disks[2..].ForEach(disk => SetOnline(disk, isOnline: false));
+        await SettleAsync();
+        Clock.Advance(TimeSpan.FromMinutes(1));
+        await Pool.Census.CountOfflineAsync(Cancellation);
+        Pool.Status.UnderReplicated.Blobs.ShouldBe(4);
+
+        await Pool.Admin.FailAsync(Disks[3].Id, Cancellation);
+
+        (await SettleAsync()).UnderReplicated.Blobs.ShouldBe(4);
+    }
+
     /// <summary>With <c>BLEEPSTORE_LONG=1</c>, a node misses 1,000 blobs in stores of 20,000 and 200,000.</summary>
     [Fact]
     public async Task The_cost_of_a_repair_after_a_restart_does_not_depend_on_the_size_of_the_store()
