@@ -62,8 +62,8 @@ internal sealed class ListenNotification(
 
     private async Task StreamAsync(S3Request request, EventRule filter, int? ping, PipeWriter output, CancellationToken cancellationToken)
     {
-        // Subscribe before sending the response headers. Once the client has the headers, it then receives every later event from this
-        // server.
+        // Subscribe before sending the response headers, so that the client misses no event that occurs on this server after the headers
+        // arrive.
         var events = live.Subscribe();
         try
         {

@@ -16,7 +16,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
 
     private const string WebhookPrefix = "MINIO_NOTIFY_WEBHOOK_";
 
-    // The index of the first webhook target. It is high so that webhook targets do not merge with the entries in queue.targets.
+    // Webhook targets are added to the queue.targets list, starting at this index. The index is high so that it does not collide with the
+    // index of a target that is configured directly.
     private const int FirstTargetIndex = 100_000;
 
     private readonly MinioVariables _variables = new(environment);
@@ -43,8 +44,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         Add("console:url", _variables.Find("MINIO_BROWSER_REDIRECT_URL"));
         Add("console:s3_url", _variables.Find("MINIO_SERVER_URL"));
 
-        // Ignore a wildcard. All origins are already allowed by default, except on a server with well-known keys, where CORS is disabled
-        // for safety. The only effect of an explicit wildcard would be to remove that protection.
+        // Ignore the origin "*". By default, the server already allows all origins, unless it uses well-known keys such as minioadmin. With
+        // such keys, CORS is disabled for safety, and applying "*" would remove that protection.
         if (_variables.Find("MINIO_API_CORS_ALLOW_ORIGIN") is { } origins && !origins.Value.Split(',', StringSplitOptions.TrimEntries).Contains("*", StringComparer.Ordinal))
         {
             Add("server:cors_default_origins", origins);

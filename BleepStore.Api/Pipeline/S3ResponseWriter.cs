@@ -11,8 +11,8 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
 {
     private const int FirstBytes = 64 * 1024;
 
-    // Data is stored in 64 KiB blocks. Each flush hands data to the socket thread, which costs as much as reading one block. To reduce that
-    // cost, send two blocks per flush.
+    // Data is stored in 64 KiB blocks. A flush passes data to the socket thread, and that handoff costs as much as reading one block. Send
+    // two blocks per flush to halve the number of handoffs.
     private const int ChunkBytes = 128 * 1024;
 
     /// <summary>
@@ -91,7 +91,8 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
             headers.RetryAfter = "1";
         }
 
-        // Without a 100 Continue, the client may or may not send the body, so the connection cannot be reused.
+        // The client sent an Expect header but gets an error instead of 100 Continue. The server cannot know whether the client will still
+        // send the body, so the connection cannot be reused.
         if (response.Error is not null && context.Request.Headers.Expect.Count > 0)
         {
             headers.Connection = "close";

@@ -36,7 +36,9 @@ internal static class ObjectVersions
 
     /// <summary>Returns the response for an object or version that is missing or is a delete marker.</summary>
     /// <param name="request">A request whose object is null.</param>
-    /// <param name="rejectDeleteMarker">Whether a current delete marker returns MethodNotAllowed instead of NoSuchKey.</param>
+    /// <param name="rejectDeleteMarker">
+    /// True to return MethodNotAllowed instead of NoSuchKey when the key's latest version is a delete marker.
+    /// </param>
     public static S3Response Missing(S3Request request, bool rejectDeleteMarker = false)
     {
         var versionId = request.Query[Parameter];

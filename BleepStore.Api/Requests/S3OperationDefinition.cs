@@ -181,7 +181,8 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     public bool AppliesToNewObject { get; init; }
 
     /// <summary>
-    /// For a <see cref="Listing"/> requirement, the object key whose existence the response would reveal. Null for an actual list request.
+    /// The key that the caller tried to access. It is set only by <see cref="Listing"/>, which checks whether the caller may learn that the
+    /// key exists. Null for an actual list request.
     /// </summary>
     public string? ListedKey { get; init; }
 

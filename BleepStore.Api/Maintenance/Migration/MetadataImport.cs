@@ -18,8 +18,9 @@ internal sealed class MetadataImport
     private const int RowsPerCommand = 500;
     private const int BytesPerCommand = 512 << 10;
 
-    // Parts come before their object in both orders. When rows are written, this ensures that an imported version always has its parts.
-    // When rows are removed, the object goes last, so that the next run after an interruption can use it to find the remaining parts.
+    // RemovalOrder and WriteOrder both list parts before the object that they belong to. On a write, this ensures that an imported version
+    // always has its parts. On a removal, the object goes last. If the import is interrupted, the next run uses the object to find the
+    // remaining parts.
     private static readonly SnapshotRowKind[] RemovalOrder =
     [
         SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
@@ -98,8 +99,8 @@ internal sealed class MetadataImport
             await _metadata.ExecuteAsync(new RemoveStaleRows { Time = now, Rows = batch }, cancellationToken);
         }
 
-        // Record the highest version order (sort key) so far. Versions that clients write later must sort after every imported version
-        // and after the export's creation time (ImportState.Baseline), even if this host's clock is behind.
+        // Save the highest sort key of any version, or the export time (ImportState.Baseline) if that is later. Versions that clients write
+        // afterward get a higher key, so they sort after every imported version even if this host's clock is behind.
         var numbers = new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(Math.Max(_lastOrder, baseline?.UtcTicks ?? 0), LastBucketId: 0));
         foreach (var batch in Batch(WriteOrder.SelectMany(_plan.Workspace.ListWrites).Append((new ImportedRow("", numbers), 0))))
         {

@@ -172,8 +172,8 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
     }
 
     /// <summary>
-    /// The disk pool can move a blob, so the export and the database may record different locations for it. This method takes the more
-    /// recent location, because the data may be gone from the older one.
+    /// On a server with several disks, a blob can move between disks. The export and the database may then have different locations for the
+    /// blob. This method takes the more recent location, because the data may be gone from the older one.
     /// </summary>
     private static (RowPair Pair, SnapshotRow Row) WithLatestLocations((RowPair Pair, SnapshotRow Row) entry)
     {

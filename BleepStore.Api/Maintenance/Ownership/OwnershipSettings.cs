@@ -56,8 +56,9 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
             return $"The storage belongs to another database ({marker.Database.Path ?? marker.Database.Id}).";
         }
 
-        // The owner file records the path of its database. If a database still exists at that other path, the database that this process
-        // opened is a copy. A copy is allowed only if the storage was copied too, because the two copies then form an independent store.
+        // The owner file contains the path of the original database. If the original still exists and this process opened a different path,
+        // this process has a copy. Reject the copy unless the storage was copied too. A copied database with its own copy of the storage is
+        // an independent store.
         return marker.Storage == Storage && marker.Database.Path is { } original && Path.Exists(original) && CanonicalPath.Of(original) != Database.Path
             ? $"The storage belongs to the database at {original}, which still exists."
             : null;

@@ -77,8 +77,8 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                 return true;
             }
 
-            // Another copy of the metadata may reference blobs that any earlier boot (server run) wrote. Mark all known boots as swept
-            // (already cleaned up), so that this store never deletes their blobs as unreferenced.
+            // Earlier boots (server runs) may have written blobs that only another copy of the metadata references. This store must not
+            // delete those blobs as unreferenced, so mark every known boot as swept (already cleaned up).
             foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);

@@ -9,9 +9,9 @@ namespace BleepStore.Api.Maintenance.Presence;
 
 /// <summary>
 /// Exchanges heartbeats between servers that share a store. A heartbeat also lists the data that the server is reading, which garbage
-/// collection must keep. This class also tracks which server is the maintenance leader, the one that runs background work. A server
-/// that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no longer commit writes. If it was the leader, its lease
-/// expires before the eviction. A standalone server is always the leader and sends no heartbeats.
+/// collection must keep. This class also tracks the maintenance leader, the server that holds the lease to run background work. A server
+/// that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no longer commit writes. The lease is shorter than that
+/// timeout, so a leader loses its lease before it is evicted. A standalone server is always the leader and sends no heartbeats.
 /// </summary>
 internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger)
     : BackgroundService, IHealthCondition
@@ -131,8 +131,9 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     private async Task SendHeartbeatAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        // A reader first protects its data from garbage collection with a commit sequence number. It later records the blobs that it
-        // uses, and then releases the number. Read the oldest sequence number first and the blobs second, so that no reader is missed.
+        // A reader is protected from garbage collection in two stages. At first it holds a commit sequence number, which protects
+        // everything deleted after that commit. Later it lists the blobs that it needs and releases the number. Read the numbers before the
+        // lists. In the opposite order, a reader that changes stage between the two reads would be missed.
         var oldest = readers.OldestHere(metadata.PublishedSequence);
         var (blobs, uploads) = readers.NamedHere(ref oldest);
         var (role, asOf, servers) = await metadata.ExecuteAsync(

@@ -73,8 +73,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
             return PolicyDecision.Allow;
         }
 
-        // A policy that was written for AWS may be meant to withhold IAM access, yet match MinIO's "admin:" actions by accident through "*"
-        // or NotAction. Such a policy must not grant admin access. Count an Allow statement only if it explicitly lists "admin:" actions.
+        // Count an Allow statement only if it explicitly lists "admin:" actions. A policy written for AWS can match those actions by
+        // accident, through "*" or NotAction. For example, a policy that allows everything except IAM must not grant admin access.
         var found = await policies.FindAsync(call.Caller, cancellationToken);
         var named = call.Caller is { User: null, Session: null } ? found
             : found with { Identity = [.. found.Identity.Select(policy => policy with { Statements = policy.Statements.RemoveAll(IsOtherAllow) })] };

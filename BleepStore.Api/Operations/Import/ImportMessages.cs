@@ -60,12 +60,12 @@ internal sealed record SettingsResponse(
 internal sealed record SettingResult(string Name, bool IsLost, string Reason);
 
 /// <summary>
-/// Summarizes the versions that a finished import run accounted for. The next run uses this summary to recognize versions that were deleted
-/// from the target bucket in the meantime.
+/// Summarizes the versions that have been imported, as of the end of an import run. The next run uses this summary to recognize versions
+/// that were deleted from the target bucket in the meantime.
 /// </summary>
 /// <param name="Scope">Identifies the source server, bucket and prefix.</param>
 /// <param name="Through">The newest modification time that the run saw at the source.</param>
-/// <param name="Count">The number of versions that the run accounted for.</param>
+/// <param name="Count">The number of versions in the summary, including those that earlier runs imported.</param>
 /// <param name="Sum">The sum of those versions' hashes, ignoring overflow.</param>
 /// <param name="Failed">Digests of the versions that the run did not copy.</param>
 internal sealed record ImportCheckpoint(string Scope, DateTimeOffset Through, long Count, int Sum, string[] Failed);

@@ -115,7 +115,7 @@ internal static class ObjectHeaders
             response.WithExpiration(request.Bucket, record, record.LastModified);
         }
 
-        // Omit the checksum from a partial response, because it covers the whole object.
+        // The checksum covers the whole object, so omit it from a partial response.
         return wholeObject && WantsChecksum(request)
             ? response.WithChecksum(record.Checksum, record.PartCount)
             : response;

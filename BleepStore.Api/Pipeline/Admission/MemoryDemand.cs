@@ -42,7 +42,10 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     /// <summary>The buffer sizes of the local backend with its default settings.</summary>
     public static BufferSizes Local { get; } = new(Storage.Local.BlobWriter.BufferSize, Storage.Local.BlobLayout.FrameSize);
 
-    /// <summary>The most that the disk pool buffers for one read, in addition to <see cref="ReadBytes"/>. A short read buffers no more than its length.</summary>
+    /// <summary>
+    /// The extra bytes that one read buffers when data is spread over several disks, in addition to <see cref="ReadBytes"/>. If the
+    /// requested length is smaller than this value, the read needs only that many extra bytes.
+    /// </summary>
     public long ShardReadBytes { get; init; }
 
     public MemoryDemand ForUpload(long length, bool isHttp2) => ForBody(length, Math.Min(length, WriteBytes) + EncryptionBytes, isHttp2);

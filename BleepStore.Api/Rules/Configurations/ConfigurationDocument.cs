@@ -17,8 +17,8 @@ internal sealed class ConfigurationDocument<[DynamicallyAccessedMembers(Dynamica
     string name, string root, Func<XmlNode, T> parse, Action<S3XmlWriter, T> write) : IConfigurationParser<T>
     where T : class
 {
-    // The cache key is the XML string instance in the bucket record, so each parsed document is cached for the lifetime of its bucket
-    // record.
+    // Caches parsed documents. The key is the bucket record's XML string, compared by reference, so an entry lives as long as that string
+    // does.
     private readonly ConditionalWeakTable<string, T> _compiled = [];
 
     /// <summary>Query name of the subresource.</summary>

@@ -64,7 +64,10 @@ internal sealed record NotificationTarget
     public string Name => TranslatedRule is { } rule ? EventRoute.Parse(rule.Target).Target : Arn[(Arn.LastIndexOf(':') + 1)..];
 
     /// <summary>Parses a destination.</summary>
-    /// <param name="isStrict">False to accept any event name, keep an empty ID and read the stored <see cref="TranslatedRule"/>.</param>
+    /// <param name="isStrict">
+    /// True to reject unsupported event names and to generate an ID if there is none. False to skip both steps and to read the stored
+    /// <see cref="TranslatedRule"/>, if any.
+    /// </param>
     public static NotificationTarget Parse(XmlNode node, NotificationKind kind, bool isStrict)
     {
         var translated = isStrict ? null : node.Child(RuleElement);

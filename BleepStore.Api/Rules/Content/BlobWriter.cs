@@ -170,7 +170,7 @@ internal sealed partial class BlobWriter(
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
         // The source stream validates the body during its final read. That read returns no data, but it still needs a nonempty buffer. The
-        // end of this array is reserved for the checksum and is not used yet, so it serves as that buffer.
+        // checksum bytes at the end of this array are filled in later, so the final read can use them as its buffer.
         var bytes = new byte[length + (dataKey is null ? 0 : EncryptedLayout.TagBytes) + InlineBody.ChecksumBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)

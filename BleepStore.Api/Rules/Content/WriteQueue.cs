@@ -65,8 +65,8 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         }
         catch (IOException)
         {
-            // The write may have reached the persistent queue despite the error. Schedule it now, so that it cannot be applied after later
-            // writes.
+            // The write may have reached the persistent queue despite the error. Schedule it now to preserve the write order. If it were
+            // left for recovery, it could overwrite a newer write.
             await ScheduleAsync(item);
             throw;
         }

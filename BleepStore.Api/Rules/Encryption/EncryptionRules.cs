@@ -28,8 +28,9 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
-    /// Checks whether copying an object onto itself counts as an encryption change. It does if the request or the bucket specifies
-    /// encryption, or if the source uses SSE-KMS or SSE-C. The old and new settings are not compared.
+    /// S3 rejects a copy of an object onto itself unless something changes. This method returns true if the encryption counts as changed.
+    /// That is the case if the request or the bucket specifies encryption, or if the source uses SSE-KMS or SSE-C. The old and new settings
+    /// are not compared.
     /// </summary>
     public static bool MayChangeEncryption(S3Request request, ObjectRecord source)
         => request.Header(EncryptionHeaders.Algorithm) is not null

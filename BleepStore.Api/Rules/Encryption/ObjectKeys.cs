@@ -108,8 +108,8 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
                 id.StartsWith("arn:", StringComparison.Ordinal) || Guid.TryParse(id, out _) ? $"Key '{id}' does not exist" : $"Invalid keyId '{id}'"));
         }
 
-        // An object's encryption record contains the built-in alias, not the number of the store key. The alias must therefore always map
-        // to store key 1.
+        // An object's encryption record contains only the alias, so it does not say which store key was used. To keep such objects
+        // readable, the alias always maps to store key 1, even after newer store keys are added.
         if (isNew)
         {
             await storeKeys.GetCurrentAsync(cancellationToken);

@@ -17,7 +17,10 @@ namespace BleepStore.Api.Rules.Notifications;
 /// <param name="OnCommitted">Signals that new events are available.</param>
 internal sealed record EventSubscribers(ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<ImmutableArray<string>> Full, Action<EventIntent> OnCommitted)
 {
-    /// <summary>The accounts, by ID or number, that may use each restricted target.</summary>
+    /// <summary>
+    /// Maps a target name to the accounts that may use the target. Each account is given by its ID or its account number. A target without
+    /// an entry is available to all accounts.
+    /// </summary>
     public ImmutableDictionary<string, ImmutableArray<string>> Accounts { get; init; } = ImmutableDictionary<string, ImmutableArray<string>>.Empty;
 
     /// <summary>Returns true if the account's buckets may send events to a target, given as a name or an <see cref="EventRoute"/>.</summary>

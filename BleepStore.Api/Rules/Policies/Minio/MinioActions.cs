@@ -76,8 +76,8 @@ internal sealed class MinioActions
     public static PolicyPattern Compile(string action) => PolicyPattern.Compile(action, withVariables: false, withWildcards: true, ignoreCase: true);
 
     /// <summary>
-    /// Lists the actions that the statement covers for the given resource types. If every action that one of the statement's patterns
-    /// matches belongs in the list, the list contains that pattern instead of the individual actions.
+    /// Lists the actions that the statement covers for the given resource types. The list keeps a pattern from the statement, such as
+    /// <c>s3:Get*</c>, if all actions that match the pattern belong in the list. The remaining actions are listed by name.
     /// </summary>
     public List<string> Render(ActionTarget targets)
     {

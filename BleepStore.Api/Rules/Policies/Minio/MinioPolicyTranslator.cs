@@ -13,8 +13,8 @@ namespace BleepStore.Api.Rules.Policies.Minio;
 internal sealed record MinioPolicyTranslation(string Document, ImmutableArray<string> Changes, ImmutableArray<string> Losses);
 
 /// <summary>
-/// Rewrites a policy that was written for MinIO so that AWS evaluation gives it the same meaning. Do not use it for a policy from any other source,
-/// because it adds the permissions that MinIO implies.
+/// Rewrites a MinIO policy so that it has the same meaning under AWS evaluation rules. The translation adds permissions that MinIO grants
+/// implicitly, so do not translate a policy that was not written for MinIO.
 /// </summary>
 internal sealed class MinioPolicyTranslator
 {
