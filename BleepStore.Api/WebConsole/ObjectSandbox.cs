@@ -42,8 +42,8 @@ internal static partial class ObjectSandbox
     private static partial Regex ViewerType();
 
     // Objects with these content types are served as plain text. Scripts, workers and style sheets are included because the console's
-    // Content Security Policy trusts them if they come from this origin. Multipart types are included because their parts can declare their
-    // own types.
+    // Content Security Policy would trust them, as they come from the console's own origin. Multipart types are included because their
+    // parts can declare their own types.
     [GeneratedRegex(
         "(java|ecma|j|live)script|text/css|multipart/",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,

@@ -58,7 +58,10 @@ internal static class ServerDefaults
         return parameter.Resource;
     }
 
-    /// <summary>Bypasses Aspire's proxy, which reduces download throughput by a quarter and hides client addresses from logs and policies.</summary>
+    /// <summary>
+    /// Adds an endpoint that bypasses Aspire's proxy. The proxy would reduce download throughput by a quarter and hide client addresses
+    /// from logs and policies.
+    /// </summary>
     private static Server WithListener(this Server server, string name, string key, int port)
     {
         server.WithLoopbackEndpoint(name, port).WithSetting(key, $"{port}");
@@ -104,6 +107,6 @@ internal static class ServerDefaults
     private static string? FindPathInEnvironment(string variable)
         => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } path ? Path.GetFullPath(path) : null;
 
-    /// <summary>Marks a server, including one that publishing has converted to a container.</summary>
+    /// <summary>Marks a resource as a server, even if the resource has been converted to a container for publishing.</summary>
     private sealed record ServerAnnotation(Server Server) : IResourceAnnotation;
 }

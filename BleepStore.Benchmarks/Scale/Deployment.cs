@@ -40,8 +40,8 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     public string Database => TemporaryPostgres.ConnectionString(_postgres!.Port);
 
     /// <summary>
-    /// Starts servers, one after another, that share a new store in PostgreSQL. They keep their object data in an additional, in-memory
-    /// BleepStore server.
+    /// Starts several servers, one after another. They share a new metadata store in PostgreSQL, and keep their object data in an
+    /// additional, in-memory BleepStore server.
     /// </summary>
     /// <param name="schema">The name of the store.</param>
     /// <param name="count">The number of servers.</param>
@@ -131,7 +131,7 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         var file = Path.Combine(home, "config.yaml");
         await File.WriteAllTextAsync(file, document.ToJsonString(), cancellationToken);
 
-        // A killed .NET process leaves its diagnostic sockets in TMPDIR.
+        // A killed .NET process leaves its diagnostic sockets in TMPDIR, so point TMPDIR to a directory that is deleted afterward.
         var variables = new Dictionary<string, string>(StringComparer.Ordinal) { ["TMPDIR"] = home, ["AWS_EC2_METADATA_DISABLED"] = "true", ["BLEEPSTORE_ROOT_KEY"] = new string('5', 64) };
         var process = await ChildServer.StartAsync(program, ["serve", "--config", file, "--data", Path.Combine(home, "data")], variables, Path.Combine(home, "ready.json"), cancellationToken);
         lock (_processes)

@@ -49,7 +49,10 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
             : AdminResponse.Conflict($"{name} matches several disks: {string.Join(", ", matches.Select(disk => $"{disk.Id} ({disk.Location})"))}. Use the ID or node:path."));
     }
 
-    /// <summary>Returns the other node on this host that has an offline disk at a path, or null. An online disk is protected by its lock file.</summary>
+    /// <summary>
+    /// Returns the ID of another node on this host that has an offline disk at the given path, or null. Online disks need no such check,
+    /// because their lock files keep other nodes from using them.
+    /// </summary>
     internal static string? FindOwnerOnThisHost(ClusterSettings cluster, PoolStatus status, string path)
         => cluster.Others.Where(peer => peer.Host == cluster.Self.Host).Select(peer => peer.Id).FirstOrDefault(node => status.Disks.Any(
             disk => disk is { State: DiskState.Active or DiskState.Failed, Status.IsOnline: false } && (disk.Status.Node, disk.Status.Path) == (node, path)));
@@ -91,11 +94,12 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     {
         var name = (await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk;
 
-        // A drive that was swapped within the last second must not count as online.
+        // Probe the disks now. If the drive was swapped within the last second, the old disk may still be reported as online.
         await store.Disks!.RefreshAsync(cancellationToken);
         var disks = (await reporter.ReadAsync(cancellationToken)).Disks;
 
-        // A replaced disk is no longer listed once it has been rebuilt.
+        // The name may be the ID of a disk that was already replaced. Such a disk leaves the list once its shards have been rebuilt, so use
+        // the path of its replacement instead.
         name = store.Disks.Disks.FirstOrDefault(disk => DiskId.TryParse(name, out var id) && !id.IsNone && disk.Status.Replaces == id)?.Status.Path ?? name;
 
         // Nodes often use the same paths. This request can change only a disk of this node, so a local path takes precedence.
@@ -124,8 +128,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     }
 
     // Finds the new disk that an earlier replace command added at this path, so that an interrupted command can be repeated.
-    // Returns null if the new disk is already rebuilt and another disk is offline. In that case, the operator probably meant the
-    // offline disk and mistyped the path.
+    // If the rebuild onto the new disk has finished and another disk is offline, the request is probably not a repeat: the operator meant
+    // the offline disk and mistyped the path. The result is null in that case.
     private IDisk? FindReplacement(string path)
         => store.Disks!.Disks.FirstOrDefault(disk => disk.Status is { IsOnline: true, Replaces.IsNone: false } status && status.Path == path
             && (store.Pool!.Context.Layout.Map.Find(status.Replaces) is not null || store.Disks.Unusable.IsEmpty));
@@ -151,7 +155,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
 
         await change(id, cancellationToken);
 
-        // An offline disk is no longer listed once it is drained.
+        // An offline disk leaves the list once it is drained. If the disk is no longer listed, report it as drained.
         var changed = Array.Find((await reporter.ReadAsync(cancellationToken)).Disks, other => other.Id == disk.Id);
         return AdminResponse.Ok(changed ?? disk with { State = DiskReporter.NameOf(DiskState.Drained), SafeToRemove = true });
     }

@@ -56,8 +56,9 @@ internal sealed class ClusterConversion : IAsyncDisposable
             return null;
         }
 
-        // The marker file means that a conversion is in progress. Earlier releases wrote an empty file and, with cloud storage, left it in place
-        // after the cluster had started serving. An empty file therefore does not show whether the conversion finished.
+        // The marker file normally means that a conversion is in progress. However, earlier releases wrote an empty marker file, and with
+        // cloud storage they did not delete it after the conversion. An empty marker file therefore does not show whether the conversion
+        // finished.
         if (isGateway && new FileInfo(markerPath) is { Exists: true, Length: 0 })
         {
             throw new StartException(

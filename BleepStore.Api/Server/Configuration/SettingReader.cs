@@ -250,8 +250,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                 && !_known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal)));
     }
 
-    // A list's fields, such as auth.users.*.id, are added to the known keys when an entry is read. If the list name is misspelled,
-    // no entry is read, so suggest only the list name.
+    // The fields of a list entry, such as auth.users.*.id, become known keys only when an entry is read. If the list name is misspelled, no
+    // entry is read, so the fields are unknown and cannot be suggested. In that case, suggest only the list name.
     private string Suggestion(string pattern)
     {
         var list = ListOf(pattern);

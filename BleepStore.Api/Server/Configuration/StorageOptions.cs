@@ -30,8 +30,8 @@ internal sealed record StorageOptions
     public required string LocalRoot { get; init; }
 
     /// <summary>
-    /// The absolute paths of the configured disks. When this list is not empty, it replaces <see cref="LocalRoot"/>, which is then used
-    /// only if it is also listed here.
+    /// The absolute paths of the configured disks. If this list is not empty, the <see cref="LocalRoot"/> directory is used only if the
+    /// list includes it.
     /// </summary>
     public ImmutableArray<string> Disks { get; init; } = [];
 

@@ -100,7 +100,7 @@ internal sealed class YamlDiagnostics(string text)
             return (scalar.Start.Line, "a value that begins with # is a comment in YAML; put it in quotes.");
         }
 
-        // A key that lacks its colon or the following space is parsed as part of a multiline scalar.
+        // If a key is not followed by a colon and a space, YAML parses the key as part of a multiline scalar.
         for (var number = scalar.Start.Line; number <= scalar.End.Line; number++)
         {
             var line = LineAt(number);

@@ -28,11 +28,13 @@ internal sealed record DiskView(
 }
 
 /// <summary>The failures that the store survives.</summary>
-/// <param name="Survives">The failures that object data in a pool survives, or null if the store has no pool.</param>
+/// <param name="Survives">
+/// How many disks, devices, nodes or zones can fail without loss of object data. Null if the store has no pool.
+/// </param>
 internal sealed record RedundancyView(string ObjectData, string Metadata, FailureTolerance? Survives);
 
-/// <summary>The blobs that lack shards or wait to be moved.</summary>
-/// <param name="IsCounting">True while the counts may be too low.</param>
+/// <summary>Counts of the blobs that have missing shards or are waiting to be moved.</summary>
+/// <param name="IsCounting">True while counting is in progress, so the counts may be too low.</param>
 internal sealed record RepairView(BlobTally UnderReplicated, BlobTally Unreadable, BlobTally Lost, BlobTally Queued, bool IsCounting, long RepairedShards);
 
 /// <summary>The latest metadata snapshot.</summary>

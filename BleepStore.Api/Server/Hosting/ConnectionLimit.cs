@@ -9,7 +9,9 @@ namespace BleepStore.Api.Server.Hosting;
 /// replaces an idle one. If every connection has a request in progress, the new connection is closed. Thread-safe.
 /// </summary>
 /// <param name="maxConnections">The maximum number of open connections.</param>
-/// <param name="overflow">An optional second limit. When this limit is reached, further connections count toward the second limit.</param>
+/// <param name="overflow">
+/// An optional second limit, which takes further connections once <paramref name="maxConnections"/> is reached.
+/// </param>
 internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? overflow = null)
 {
     /// <summary>The maximum number of replaced connections that may still be sending a response. If there are more, the oldest one is aborted.</summary>
@@ -22,7 +24,10 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
     private readonly LinkedList<Entry> _open = [];
     private readonly LinkedList<Entry> _closing = [];
 
-    /// <summary>Connection middleware that requires a <see cref="ListenerFeature"/>. Register it before TLS so that rejected connections never cost a handshake.</summary>
+    /// <summary>
+    /// Connection middleware that enforces the limit. Each connection must have a <see cref="ListenerFeature"/>. Register this middleware
+    /// before TLS, so that rejected connections never cost a handshake.
+    /// </summary>
     public ConnectionDelegate Enforce(ConnectionDelegate next) => async connection =>
     {
         var node = new LinkedListNode<Entry>(new Entry(

@@ -14,7 +14,10 @@ internal sealed class DiskLocations(BleepStoreOptions options)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>The file in the data directory that lists the node's disks. Null for in-memory metadata, which leaves nothing in that directory.</summary>
+    /// <summary>
+    /// The file in the data directory that lists the node's disks. Null if the metadata is in memory, because nothing is then written to
+    /// the data directory.
+    /// </summary>
     public string? ListPath { get; } = options.Metadata.Engine == MetadataEngine.Memory
         ? null
         : Path.Join(Path.GetDirectoryName(Path.GetFullPath(options.Metadata.SqlitePath)), KnownDisks.FileName);
@@ -59,8 +62,8 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     }
 
     /// <summary>
-    /// Returns the directories in <c>storage.disks</c>. If that setting is not set, the result is normally <see cref="SingleDirectory"/>.
-    /// The result is empty if the node has recorded its disks and that directory is not among them or has been drained.
+    /// Returns the directories in <c>storage.disks</c>, or <see cref="SingleDirectory"/> if that setting is empty. Once the node has
+    /// recorded its disks, the single directory is returned only if it is a recorded disk that has not been drained.
     /// </summary>
     public ImmutableArray<string> FindConfigured(ImmutableArray<KnownDisk> remembered, ImmutableHashSet<DiskId> drained)
     {

@@ -12,8 +12,8 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// A restore target on local disks. The database is renamed into place last, so a server never opens a partial store. The next restore cleans up
-/// after an interrupted one.
+/// A restore target on local disks. The database is renamed into place last, so a server never opens a partial store. If a restore is
+/// interrupted, the next restore deletes its files.
 /// </summary>
 internal sealed class LocalRestoreTarget : RestoreTarget
 {

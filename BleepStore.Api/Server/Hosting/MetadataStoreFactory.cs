@@ -179,8 +179,8 @@ internal static class MetadataStoreFactory
                 ? ClusterNode.OpenRowsForCommand(cluster, time)
                 : await EtcdRowStore.OpenAsync(options.External!, time, cancellationToken));
 
-    // The Google and Cosmos DB SDKs require dynamic code. Each caller must check for dynamic code support itself, because Native AOT can
-    // trim an SDK only if the check is in the method that uses the SDK.
+    // The Google and Cosmos DB SDKs require dynamic code. The check for dynamic code support cannot move into this helper: Native AOT trims
+    // an SDK only if the check directly guards the call that uses the SDK.
     private static StartException NotInNativeBinary(string engine)
         => new(ExitCodes.Usage, $"metadata.engine {engine} is not available in the native binary. Use the .NET tool or the container image.");
 }

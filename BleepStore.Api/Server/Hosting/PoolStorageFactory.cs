@@ -23,7 +23,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
     public LocalDiskSet Disks => disks;
 
     /// <summary>
-    /// The disk path that sorts first. This choice keeps the name independent of the order of the directories in the configuration.
+    /// The disk path that sorts first, so that reordering the directories in the configuration does not change the name.
     /// </summary>
     public override string Name => disks.RealPaths.Min(StringComparer.Ordinal)!;
 
@@ -33,7 +33,10 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
 
     public override IOwnerFile OwnerFile => new PoolOwnerFile(disks);
 
-    /// <summary>Locks the node's disks, and creates them at the first start. Returns null if the store has a single directory and no pool.</summary>
+    /// <summary>
+    /// Locks the node's disks. At the first start, initializes the directories as disks. Returns null if the store has a single directory
+    /// and no pool.
+    /// </summary>
     /// <exception cref="PoolChangeException">The directories are not usable as disks.</exception>
     [SuppressMessage("Reliability", "CA2000", Justification = "The result owns the disks.")]
     public static async ValueTask<PoolStorageFactory?> TryAcquireAsync(Request request, CancellationToken cancellationToken)
@@ -55,8 +58,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             Node = node,
             Zone = options.Cluster?.Self.Zone,
 
-            // The pool map (the list of disks in the metadata) is not included in exports and backups. A missing map therefore means that
-            // the disks are new only if the metadata also references no blobs in the pool.
+            // A missing pool map (the list of disks in the metadata) does not prove that the disks are new, because exports and backups
+            // omit the map. In that case, also require that the metadata references no blobs in the pool.
             IsFirstStart = request.Access == DiskAccess.Serve
                 && (map is null ? !backends.Contains(Placement.BackendName) : node.Length > 0 && entries.All(entry => entry.Node != node)),
             MayStartEmpty = request.AcceptsEmptyStorage || request.Cluster is not null,

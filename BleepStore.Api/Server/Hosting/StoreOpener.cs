@@ -322,8 +322,8 @@ internal static partial class StoreOpener
         }
 
         var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
-        // The root key is normally tested by decrypting a credential, but a store that was imported without credentials has none. In that
-        // case, decrypt the store keys instead. They wrap SSE-S3 data keys, and are also encrypted with the root key.
+        // The root key is normally tested by decrypting a credential, but an imported store may have no credentials. In that case, decrypt
+        // the store keys (the keys that wrap SSE-S3 data keys) instead, because the root key encrypts them too.
         var storeKeys = wrapped.IsEmpty ? await metadata.ListStoreKeysAsync(cancellationToken) : [];
         var rootKey = RootKeyFile.Open(options, environment.Variables, mayCreate: wrapped.IsEmpty && storeKeys.IsEmpty && !options.Server.IsReadOnly);
         foreach (var credential in wrapped)

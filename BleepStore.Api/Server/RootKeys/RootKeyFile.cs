@@ -22,7 +22,7 @@ internal static class RootKeyFile
 
     /// <summary>
     /// The suffixes of all files that can hold a needed key. A rotation renames the <c>.next</c> file to the main key file. A caller that
-    /// reads the files in this order finds every key, even if that rename happens in between.
+    /// reads the files in the order listed here finds every key, even if the rename happens between two reads.
     /// </summary>
     public static string[] Suffixes => [NextSuffix, "", PreviousSuffix];
 
@@ -112,7 +112,7 @@ internal static class RootKeyFile
     public static RootKey OpenNext(string path) => Read(path + NextSuffix) ?? Create(path + NextSuffix);
 
     /// <summary>
-    /// Makes the new key the current key, and keeps the current key as the previous key.
+    /// Saves the old key as the <c>.previous</c> file, and then renames the <c>.next</c> file to the main key file.
     /// </summary>
     /// <exception cref="RootKeyException">The files cannot be changed. No key is lost.</exception>
     public static void Promote(string path)
@@ -174,8 +174,8 @@ internal static class RootKeyFile
         }
     }
 
-    // If this process cannot read the directory, the operator must have provided the key file. The directory then needs no sync, so ignore
-    // the access error.
+    // Ignores access errors. If this process cannot read the directory, the key file was provided by the operator, not created by the
+    // server, so the directory needs no sync.
     private static void TrySyncDirectoryOf(string path)
     {
         try

@@ -59,7 +59,8 @@ internal sealed class RequestBody : IDisposable
         var length = 0;
         while (true)
         {
-            // After the declared length, use a scratch byte for the final read instead of growing the buffer.
+            // Once the declared length has been read, one more read is needed to verify the body. Give that read a one-byte buffer instead
+            // of growing the main buffer.
             var free = length == _declaredLength ? new byte[1] : bytes.AsMemory(length);
             var count = await _content.ReadAsync(free, cancellationToken);
             if (count == 0)

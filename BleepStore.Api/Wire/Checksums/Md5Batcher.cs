@@ -13,7 +13,10 @@ internal sealed class Md5Batcher
     /// <summary>The maximum time to wait for a batch to fill.</summary>
     public static readonly TimeSpan MaxBatchDelay = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>The number of buffers that skip batching after a nearly empty batch times out. Such a timeout means that uploads are too slow to fill batches.</summary>
+    /// <summary>
+    /// If a batch is still nearly empty when its wait ends, uploads are too slow to fill batches. This many buffers are then hashed without
+    /// batching.
+    /// </summary>
     public const int BypassCountAfterTimeout = 64;
 
     // Limits how many bodies PipelinedMd5 hashes on a second thread, because each of them needs about 1 MiB of memory.

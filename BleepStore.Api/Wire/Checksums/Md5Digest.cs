@@ -114,7 +114,7 @@ internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposa
         Blocks -= blocks;
     }
 
-    /// <summary>Completes the pending append. The code that awaits the append may append again immediately.</summary>
+    /// <summary>Completes the task that <c>AppendAsync</c> returned. The awaiting code may immediately append more data.</summary>
     public void Complete()
     {
         _pin.Dispose();

@@ -33,7 +33,10 @@ internal sealed class S3Response
     /// <summary>The length of <see cref="Content"/> in bytes. For a HEAD request, this is the length that a GET would return.</summary>
     public long? ContentLength { get; private init; }
 
-    /// <summary>The data that must not be garbage collected until <see cref="Content"/> or <see cref="Deferred"/> has finished reading it.</summary>
+    /// <summary>
+    /// The stored object data that <see cref="Content"/> or <see cref="Deferred"/> reads. The store's garbage collection must keep this
+    /// data until the reading ends.
+    /// </summary>
     public HeldContent Reads { get; private init; } = HeldContent.None;
 
     /// <summary>The final response of an operation that is still running. The writer keeps the connection alive until this task completes.</summary>
@@ -65,8 +68,8 @@ internal sealed class S3Response
         => new(status) { Content = content, ContentLength = length, Reads = reads };
 
     /// <summary>
-    /// Creates the response for an operation that is still running. If the operation is slow, the server sends status 200 and then spaces
-    /// to keep the connection alive. As on AWS, any later error is returned in the body of that 200 response.
+    /// Creates the response for an operation that is still running. If the operation is slow, the server sends status 200 and then keeps
+    /// the connection alive by sending space characters. As on AWS, any later error is returned in the body of that 200 response.
     /// </summary>
     /// <param name="reads">The stored data that garbage collection must keep until the response completes.</param>
     public static S3Response FromDeferred(Task<S3Response> deferred, HeldContent reads) => new(200) { Deferred = deferred, Reads = reads };

@@ -22,7 +22,8 @@ internal sealed class S3XmlWriter : IDisposable
     private static readonly SearchValues<char> Special = SearchValues.Create(
         [.. "&<>\r\uFFFE\uFFFF", .. Enumerable.Range(0, ' ').Select(code => (char)code).Except(['\t', '\n', '\r'])]);
 
-    // Most text has only these characters, and a search for an ASCII set is several times as fast.
+    // Printable ASCII characters that need no escaping. Most text contains only these. Checking for that first is several times as fast as
+    // searching for the Special set, which includes non-ASCII characters.
     private static readonly SearchValues<char> PlainAscii = SearchValues.Create([.. Enumerable.Range(' ', 128 - ' ').Select(code => (char)code).Except("&<>")]);
 
     private readonly List<string> _open = [];

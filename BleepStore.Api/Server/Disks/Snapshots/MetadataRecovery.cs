@@ -46,7 +46,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             RequireNoMetadata();
             var snapshots = FindSnapshots(LockDisks(listed, roots));
 
-            // A disk that was added while the server ran may be missing from the configuration.
+            // A disk that was added while the server was running may be missing from the configuration, so also search the disks that the
+            // newest snapshot lists.
             var remembered = NewestFirst(snapshots).Take(1).SelectMany(newest => newest.Info.Disks).Select(disk => disk.Path);
             snapshots.AddRange(FindSnapshots(LockDisks([.. remembered.Except(listed, StringComparer.Ordinal)], roots)));
             if (snapshots.Count == 0)
@@ -194,8 +195,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 options.Metadata with { SqlitePath = RestoredFile, LocalRoot = _workspace }, environment with { MetadataReserveBytes = 0 }, isReadOnly: false, cancellationToken);
             await metadata.VerifyAsync(cancellationToken);
 
-            // Blobs that were written after the snapshot look like the remains of a crash. Mark each boot (server start) as already cleaned
-            // up, so that the server does not remove these blobs.
+            // The restored metadata does not reference blobs that were written after the snapshot, so crash recovery would delete them. To
+            // prevent that, mark each boot (server start) as already cleaned up.
             foreach (var boot in (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);

@@ -14,19 +14,21 @@ namespace BleepStore.Api.Server.Disks.Snapshots;
 
 /// <summary>The latest snapshot that this process has written.</summary>
 /// <param name="CurrentAt">The latest time at which the snapshot was known to contain all changes.</param>
-/// <param name="Drained">The disks that were drained before the snapshot began. The snapshot needs no shard on these disks.</param>
+/// <param name="Drained">
+/// The disks that were drained before the snapshot began. The objects in the snapshot need no shards from these disks.
+/// </param>
 internal sealed record SavedSnapshot(SnapshotInfo Info, long Bytes, ImmutableArray<DiskId> Disks, ImmutableArray<DiskId> Drained, DateTimeOffset CurrentAt);
 
 /// <summary>
-/// Keeps snapshots of a single node's metadata on the disks of its pool. The data of deleted objects and the old shards of moved blobs are
-/// kept until a newer snapshot exists, so every object in the latest snapshot stays readable. If the pool is too full for a snapshot, that
-/// data is freed anyway.
+/// Keeps snapshots of a single node's metadata on the disks of its pool. Every object in the latest snapshot must stay readable. Therefore,
+/// when an object is deleted or a blob is moved, the old data is kept until a newer snapshot exists. If the pool is too full for a new
+/// snapshot, the old data is freed anyway.
 /// </summary>
 [SuppressMessage("Usage", "CA2213", Justification = "The semaphore never allocates a wait handle, and the pin ends with the registry.")]
 internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCondition
 {
-    // The pause between snapshots is a multiple of a snapshot's duration. This limits the share of time that a large database spends on
-    // snapshots.
+    // These factors, multiplied by the duration of the last snapshot, give minimum pauses between snapshots. The pauses limit the share of
+    // time spent on snapshots of a large database. DeletionFactor applies to early snapshots that free the space of deleted objects.
     private const int IntervalFactor = 20;
     private const int DeletionFactor = 100;
 
@@ -88,7 +90,10 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
             : _latest?.Disks.Length < SnapshotDistributor.CountWanted(_pool.Status) ? "The metadata snapshot has too few copies. Run 'bleepstore disk list' for details."
             : null;
 
-    /// <summary>Returns the device of each copy that is online. While the first snapshot is being written, returns the devices that will hold it.</summary>
+    /// <summary>
+    /// Returns the device of each online disk that holds the latest snapshot. Until the first snapshot has been written, returns the
+    /// devices that will hold that snapshot.
+    /// </summary>
     public string[] ListDevices(PoolStatus status)
     {
         var holders = _latest is { } latest ? status.Disks.Where(disk => disk.Status.IsOnline && latest.Disks.Contains(disk.Id))
@@ -170,7 +175,9 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         => SnapshotDistributor.FindUsable(status) is var usable
             && usable.Count(disk => disk.Status.AvailableBytes > disk.Status.TotalBytes / 100) < Math.Min(usable.Count, status.Code.Width);
 
-    /// <summary>Returns a text that changes whenever the latest snapshot must be replaced at once.</summary>
+    /// <summary>
+    /// Describes the state of the root key, the pool and its ownership. If this string changes, a new snapshot is needed immediately.
+    /// </summary>
     private string DescribeCircumstances(PoolStatus status)
         => $"{_store.RootKey.Id} {_keyPath is not null && RootKeyFile.IsRotating(_keyPath)} {status.Code} {_store.Ownership.Mismatch is null} "
             + string.Join(' ', status.Disks.Select(disk => $"{disk.Id}:{disk.State}:{disk.Status.IsOnline}"));
@@ -194,7 +201,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
             return true;
         }
 
-        // Deleted objects keep their space until the next snapshot.
+        // The space of deleted objects is not freed until the next snapshot, so take a snapshot early if objects have been deleted.
         return _error is null && _latest is { } latest && pause >= Max(MinPause, IsNearlyFull(status) ? Duration : DeletionFactor * Duration)
             && !(await _store.Metadata.ReadGarbageAsync((latest.Info.Sequence, int.MaxValue), _store.Metadata.PublishedSequence, limit: 1, cancellationToken)).IsEmpty;
     }
@@ -210,8 +217,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         RequireStagingSpace();
         if (_pool.Context.ReleaseCutoff == DateTimeOffset.MaxValue)
         {
-            // The pool was too full for a snapshot, so deleted data is not being kept. Resume keeping deleted data before the new snapshot
-            // is taken, because that snapshot will depend on it.
+            // An earlier snapshot failed for lack of space, so deleted data is no longer being kept. Start keeping it again now, because
+            // the new snapshot may reference objects that are deleted from here on.
             Hold(_store.Metadata.PublishedSequence, _pool.Context.ReleaseClock.GetCutoff());
         }
 

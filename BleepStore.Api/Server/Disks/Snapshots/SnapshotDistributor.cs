@@ -9,20 +9,20 @@ namespace BleepStore.Api.Server.Disks.Snapshots;
 /// <summary>
 /// Writes a snapshot to several disks. Each disk gets its own thread. The write to a disk is abandoned if it stops making progress.
 /// </summary>
-/// <param name="metadataDevice">The device that holds the metadata. Its disks are used last.</param>
+/// <param name="metadataDevice">The device that holds the metadata. Disks on other devices are preferred.</param>
 internal sealed partial class SnapshotDistributor(string metadataDevice, TimeProvider time, ILogger logger)
 {
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(15);
 
-    // An abandoned call may still be running. Its disk is skipped until the call returns.
+    // The latest blocking call to each disk, by path. An abandoned call may still be running, and its disk is skipped until it returns.
     private readonly ConcurrentDictionary<string, Task> _calls = new(StringComparer.Ordinal);
 
     /// <summary>Returns the disks that can receive a snapshot.</summary>
     public static List<DiskReport> FindUsable(PoolStatus status) => [.. status.Disks.Where(disk => disk is { State: DiskState.Active, Status.IsOnline: true })];
 
     /// <summary>
-    /// Returns the number of snapshot copies to write. The copies should survive as many lost disks as object data does, but their number is limited by the
-    /// usable disks.
+    /// Returns the number of snapshot copies to write. The target is one more than the number of parity shards, so that the snapshot
+    /// survives as many disk failures as object data does. The number of usable disks limits the result.
     /// </summary>
     public static int CountWanted(PoolStatus status) => Math.Clamp(FindUsable(status).Count, 1, status.Code.Parity + 1);
 

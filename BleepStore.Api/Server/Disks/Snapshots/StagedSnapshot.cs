@@ -10,8 +10,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Disks.Snapshots;
 
 /// <summary>
-/// A consistent copy of the metadata and its root keys, ready to be written to the disks. The copy is first made next to the database, so
-/// that a hung disk cannot keep a read transaction open. Disposing this object deletes the copy.
+/// A consistent copy of the metadata and its root keys, ready to be written to the disks. The copy is first made next to the database.
+/// Copying directly to a disk would keep a read transaction open for as long as that disk hangs. Disposing this object deletes the copy.
 /// </summary>
 internal sealed class StagedSnapshot : IDisposable
 {
@@ -47,7 +47,8 @@ internal sealed class StagedSnapshot : IDisposable
         {
             while (true)
             {
-                // The copy is at least as new as the read snapshot that is opened here. While that snapshot is open, WAL checkpoints do not wait for readers.
+                // Open a read-only view of the metadata before copying, for two reasons. The view provides a sequence number that the copy
+                // is guaranteed to include. Also, while a view is open, WAL checkpoints do not wait for readers such as the copy.
                 await using var before = await store.Metadata.OpenSnapshotAsync(cancellationToken);
                 var (keyId, keys) = (store.RootKey.Id, ReadKeys(keyPath));
                 files[FileNameOf(options.Engine)] = await Task.Run(() => Copy(options.Engine, database, path, cancellationToken), cancellationToken);
