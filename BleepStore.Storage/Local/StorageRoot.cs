@@ -55,8 +55,8 @@ public sealed class StorageRoot : IDisposable
     internal IFileSystem FileSystem { get; }
 
     /// <summary>
-    /// The counter that numbers the packs created in this boot (server run). If the root is reopened in the same boot, it must keep
-    /// using this counter.
+    /// The counter that numbers the packs created in this boot (server run). If the root is reopened in the same boot, the new instance
+    /// must get the same counter, so that pack numbers are not reused.
     /// </summary>
     internal StrongBox<uint> PackSequence { get; set; } = new();
 

@@ -16,7 +16,7 @@ internal sealed class BlobRepairer(PoolContext pool)
     public long ShardsWritten => Interlocked.Read(ref _shardsWritten);
 
     /// <summary>
-    /// Returns the options for background work. That work handles several blobs at once, so that their syncs and commits are batched.
+    /// Returns the options that let a background task process several blobs at once, so that their syncs and commits are batched.
     /// </summary>
     public static ParallelOptions Concurrency(CancellationToken cancellationToken) => new() { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken };
 
@@ -47,7 +47,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         var before = layout.PlacementOf(blob);
         var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
 
-        // Before the plan drops a readable shard, verify the remaining shards by reading them in full.
+        // If the plan would discard a readable shard, first verify the blob's shards by reading them in full, and then plan again.
         var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id)), false);
         if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
             && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
@@ -81,8 +81,8 @@ internal sealed class BlobRepairer(PoolContext pool)
     }
 
     /// <summary>
-    /// Reads the selected shards. In the returned placement, the corrupt and absent shards are marked as suspect, and the intact shards are
-    /// not. Also returns the disks whose selected shards could not be checked.
+    /// Reads the selected shards. Returns an updated placement, with <see cref="Slot.IsSuspect"/> set for corrupt or absent shards and
+    /// cleared for intact ones. Also returns the disks that could not be reached.
     /// </summary>
     public static async ValueTask<(Placement Placement, HashSet<DiskId> Unreachable)> VerifyAsync(
         PoolLayout layout, StoredBlob blob, Placement placement, Func<Slot, bool> isSelected, CancellationToken cancellationToken)

@@ -62,8 +62,8 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
     public void Dispose() => _thread.Dispose();
 
     /// <summary>
-    /// Tracks how many probes (periodic health checks) a failed disk must wait before it is reopened. The wait grows with each failure, and
-    /// is reset after the disk has worked for a long time.
+    /// Tracks the delay before a failed disk is reopened, measured in probes (periodic health checks). The delay grows with each failure,
+    /// and is reset after the disk has worked for a long time.
     /// </summary>
     internal sealed class ReopenBackoff
     {

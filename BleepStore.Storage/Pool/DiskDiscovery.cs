@@ -12,7 +12,9 @@ namespace BleepStore.Storage.Pool;
 internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<KnownDisk> remembered, DiskMounts mounts)
 {
     /// <summary>Returns the disks that the node has used for this store.</summary>
-    /// <exception cref="ForeignStoreException">The list names existing disks of another store, so the metadata is probably missing.</exception>
+    /// <exception cref="ForeignStoreException">
+    /// The saved disk list belongs to another store, and at least one of its disks still exists. That store's metadata is probably missing.
+    /// </exception>
     public static ImmutableArray<KnownDisk> ReadList(LocalDiskSettings settings)
     {
         if (settings.ListPath is not { } path || KnownDisks.Read(settings.FileSystemOf(path), path) is not { } list)
@@ -67,7 +69,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     private static PoolChangeException Rejection(string summary, IEnumerable<DiskDirectory> directories, Func<DiskDirectory, string?> problemOf)
         => new(summary + string.Concat(directories.Select(directory => $"{Environment.NewLine}  {directory.Path}: {problemOf(directory)}")));
 
-    // Drops a remembered directory if it is another name for a configured directory, or if its disk has moved to a configured directory.
+    // Checks the directories that are in the saved disk list but not in the configuration. Drops each one that is an alias of a configured
+    // directory, or whose disk has moved to a configured directory.
     private void DropMovedDirectories(ImmutableArray<KnownDisk> known)
     {
         var configured = mounts.Directories.Where(directory => directory.IsConfigured).Select(directory => directory.Content).ToList();
@@ -110,8 +113,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     private async Task InitializeAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
     {
-        // A missing parent directory suggests a mistyped path. If a node has only one directory, such as the default directory of a cluster
-        // node, that directory is created with its parents, as on any other server.
+        // A missing parent directory suggests a mistyped path. Missing parents are therefore created only if the node has a single
+        // directory, such as the default directory of a cluster node. A server without a pool creates them too.
         var unusable = mounts.Directories
             .Where(directory => directory.Content.Problem is not null)
             .Where(directory => !directory.Content.IsMissing || (mounts.Directories.Length > 1 && !Directory.Exists(Path.GetDirectoryName(directory.Path))))
@@ -133,7 +136,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     {
         directory.FileSystem.CreateDirectory(directory.Path);
 
-        // The lock prevents the conversion of a directory that a running server is using.
+        // Take the lock so that a directory is not turned into a disk while a running server is using it.
         using (directory.FileSystem.Lock(Path.Join(directory.Path, StorageRoot.LockFileName)))
         {
             if (directory.Examine() is { Identity: null, Problem: null } content)

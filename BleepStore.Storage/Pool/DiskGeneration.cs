@@ -15,8 +15,8 @@ internal sealed class DiskGeneration
 
     private const int FileLength = 17;
 
-    // The counter keeps increasing for a few probes (periodic health checks) after a write. If a snapshot of the disk is taken, the counter
-    // then usually exceeds the snapshot's value before the next shard arrives.
+    // The counter keeps increasing for a few probes (periodic health checks) after a write. It has therefore usually moved past the value
+    // in any recent disk snapshot by the time the next shard arrives, so a restore of that snapshot is detected.
     private const int ProbesAfterWrite = 5;
 
     private readonly StorageRoot _root;
@@ -41,13 +41,13 @@ internal sealed class DiskGeneration
     public bool IsChecked => Volatile.Read(ref _floor) >= 0;
 
     /// <summary>
-    /// Lets the counter increase, starting above <paramref name="recorded"/>. The counter does not change before this call. If the process
-    /// crashes while it checks a restored disk, the next start therefore still detects the restore.
+    /// Lets the counter increase, starting above <paramref name="recorded"/>. Call this after the disk has been checked for lost shards.
+    /// Until then, the counter does not change, so the next start still detects a restored disk if the process crashes during the check.
     /// </summary>
     public void MarkChecked(long recorded)
     {
-        // A snapshot from an earlier server start may hold a value that was never recorded. The boot number increases with every server
-        // start, so it keeps all new values above that value.
+        // New values must exceed the value in any snapshot from an earlier server run, even if the metadata never recorded that value. The
+        // upper 32 bits therefore start at the boot number, which increases with every server start.
         Volatile.Write(ref _floor, Math.Max(recorded, (long)(_root.Boot ?? 0) << 32));
         OnWritten();
     }
@@ -79,8 +79,8 @@ internal sealed class DiskGeneration
         }
     }
 
-    // Create the file in a subdirectory, and then move it. If the disk was just unmounted, this fails instead of creating the file in the
-    // empty mount point.
+    // Create the file in a subdirectory, and then move it. If the disk was just unmounted, the subdirectory is missing and the creation
+    // fails. Creating the file directly would put it in the empty mount point.
     private IStorageFile Create(string temporaryPath)
     {
         var files = _root.FileSystem;

@@ -99,7 +99,8 @@ internal sealed class DiskHealth
             }
         }
 
-        // The waiting operations must not continue on this thread, which may hold the lock of a pack.
+        // The waiting operations must not continue on this thread, because this thread may hold the lock of a pack (a file that holds many
+        // small blobs).
         _ = _failed.CancelAsync();
     }
 

@@ -65,7 +65,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
             }
         }
 
-        // A directory that has changed is reported at once. Only the reopening of the same disk is delayed.
+        // The backoff delay applies only if the directory still holds the disk that failed. If the directory is now empty or holds another
+        // disk, handle that change at once.
         var isDue = directory.Backoff.CountOfflineProbe();
         if ((directory.Examine().Identity is not { } identity || isDue || identity.Id != FindOffline(directory)?.Id) && TryOpen(directory) is null && directory.IsOnline)
         {
@@ -111,7 +112,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     }
 
     /// <summary>
-    /// Records this server start on an open disk, which allows writes. Marks the disk as failed if the start cannot be recorded.
+    /// Writes the <see cref="Boot"/> number to an open disk. The disk accepts shards only after this step. Marks the disk as failed if the
+    /// number cannot be written.
     /// </summary>
     public void Claim(DiskDirectory directory)
     {
@@ -144,8 +146,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
 
     /// <summary>Durably records the disks and their directories, if they have changed.</summary>
     /// <param name="added">
-    /// A new disk that is not open yet. It is recorded first, because it may receive shards as soon as it is open. It replaces any recorded
-    /// disk with the same path.
+    /// A new disk that is not open yet. It must be recorded before it is opened, because it may then receive shards at once. It replaces
+    /// any recorded disk with the same path.
     /// </param>
     public void Save(KnownDisk? added = null)
     {

@@ -7,7 +7,8 @@ namespace BleepStore.Storage.Pool;
 
 /// <summary>
 /// Represents a disk from the time it is opened until it fails. All file calls run on the session's own threads. When the disk fails,
-/// callers stop waiting although their calls may still be running. A call must therefore not use memory that its caller may reuse.
+/// callers stop waiting, but their file calls may keep running. A file call must therefore not use a buffer that the caller could reuse
+/// after it stops waiting.
 /// </summary>
 #pragma warning disable CA1001 // Closing the session stops the threads.
 internal sealed class DiskSession
@@ -73,7 +74,7 @@ internal sealed class DiskSession
     /// <summary>Returns a new temporary path. A file that is left at this path is deleted when the disk is next opened.</summary>
     public string NextTemporaryPath() => Path.Join(Root.Temporary, string.Create(CultureInfo.InvariantCulture, $"{Interlocked.Increment(ref _temporaryFiles):x16}.shard"));
 
-    /// <summary>Queues file calls. Pass the result to <see cref="WaitAsync"/>.</summary>
+    /// <summary>Queues an action that calls the file system. Pass the result to <see cref="WaitAsync"/>.</summary>
     /// <exception cref="StorageUnavailableException">The disk has failed, or its queue is full.</exception>
     public Task StartAsync(Action calls)
     {
@@ -123,7 +124,8 @@ internal sealed class DiskSession
             return;
         }
 
-        // Earlier writes may have failed, or their files may have been deleted. Measure the free space again before rejecting this write.
+        // The free space estimate may be too low, because it still counts earlier writes that failed or whose files were deleted. Measure
+        // again before rejecting this write.
         await RunAsync(Measure, cancellationToken);
         if (!Space.TryAdmit(bytes))
         {
@@ -162,7 +164,7 @@ internal sealed class DiskSession
     {
         if (Health.Problem is not null)
         {
-            // Wait for the running calls. A call could otherwise change the directory after the next session has recovered it.
+            // Wait for the running file calls, so that none of them changes the directory after the next session has opened it.
             await Health.Stopped;
         }
 
@@ -190,7 +192,8 @@ internal sealed class DiskSession
         }
         catch (ObjectDisposedException)
         {
-            // The session is closed, so the calls can only close files. Every other file call throws without touching the disk.
+            // The session's threads have stopped, so use the thread pool. This is safe, because a closed session only allows files to be
+            // closed. Every other file call throws without touching the disk.
             return Task.Run(calls, CancellationToken.None);
         }
     }

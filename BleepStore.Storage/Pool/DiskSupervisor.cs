@@ -68,8 +68,8 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     }
 
     /// <summary>
-    /// Marks a draining disk as drained once no blob needs it. Removes a drained disk from the pool map if it will not return. Reads the
-    /// whole repair queue.
+    /// Marks a draining disk as drained once no blob needs it. If a drained disk is permanently gone, removes it from the pool map. Reads
+    /// the whole repair queue.
     /// </summary>
     public async ValueTask CompleteDrainsAsync(CancellationToken cancellationToken)
     {
@@ -109,7 +109,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             await pool.Catalog.RemoveReleasesAsync(page, cancellationToken);
         }
 
-        // A drained disk that may return keeps its entry. It would otherwise be registered as a new, active disk.
+        // Keep the entry of a drained disk that may return. Without the entry, the returning disk would be registered as new and active.
         await pool.UpdateAsync(map => entry.IsGone && map.Find(entry.Id) == entry ? map with { Disks = map.Disks.Remove(entry) } : map, cancellationToken);
     }
 

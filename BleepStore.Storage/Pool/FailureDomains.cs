@@ -4,8 +4,8 @@ namespace BleepStore.Storage.Pool;
 
 /// <summary>
 /// Groups disks into failure domains, and decides which erasure codes the domains can hold. A failure domain is a set of disks that can
-/// fail together. With at least three zones, each zone is a domain. Otherwise, with several nodes, each node is a domain. On a single node,
-/// each device is a domain if there are at least three devices. In all other cases, each disk is a domain.
+/// fail together. The domains are the first of these that applies: zones (if there are at least three), nodes (at least two), devices (at
+/// least three), or individual disks.
 /// </summary>
 internal sealed class FailureDomains
 {
@@ -27,8 +27,8 @@ internal sealed class FailureDomains
         _sizes = SizesBy(_domainOf);
         if (configured is { } wanted && !Fits(wanted) && Count(NodeOf) == 1 && members.Length >= wanted.Width)
         {
-            // With the configured code, there are too few devices for every blob to survive the loss of any one device. Treat each
-            // disk as a domain instead. GetTolerance reports how many device failures a blob still survives.
+            // The configured code needs more devices to survive the loss of any one device. Treat each disk as a domain instead.
+            // GetTolerance reports how many device failures a blob still survives.
             _domainOf = DiskOf;
             _sizes = SizesBy(_domainOf);
         }
@@ -56,7 +56,9 @@ internal sealed class FailureDomains
     /// </summary>
     public bool Fits(ErasureCode code) => _members.Length >= code.Width && (code.Parity == 0 || MaxShardsPerDomain(code) <= code.Parity);
 
-    /// <summary>Returns the lowest limit of shards per domain that leaves room for all shards of a blob.</summary>
+    /// <summary>
+    /// Returns how many shards of a blob one domain may hold. This is the lowest limit at which all shards can still be placed.
+    /// </summary>
     public int MaxShardsPerDomain(ErasureCode code)
     {
         for (var limit = 1; limit < code.Width; limit++)

@@ -29,7 +29,10 @@ internal sealed record DiskStatus(string Node, string Path)
     /// <summary>The space that shards may still use, which excludes the reserve set by <c>storage.min_free</c>.</summary>
     public long AvailableBytes { get; init; }
 
-    /// <summary>True if the directory was a node's only storage before the pool existed, and may hold blobs of the local backend.</summary>
+    /// <summary>
+    /// True if the directory was a node's only storage before the pool existed. It may still hold blobs that the single-directory backend
+    /// (<c>local</c>) wrote.
+    /// </summary>
     public bool HasLegacyBlobs { get; init; }
 
     /// <summary>
@@ -84,13 +87,13 @@ internal interface ILocalDisk : IDisk
 
     /// <summary>Sets <see cref="IsChecked"/>, unless the disk's generation has changed since the check began.</summary>
     /// <param name="generation">The <see cref="DiskStatus.Generation"/> when the check began.</param>
-    /// <param name="recorded">The disk's generation in the metadata. All later generations exceed it.</param>
+    /// <param name="recorded">The generation that the metadata records for the disk. The disk's counter continues above this value.</param>
     void MarkChecked(long generation, long recorded);
 
     /// <summary>
-    /// Locks a shard until the result is disposed. The lock blocks <see cref="IDisk.VerifyAsync"/> and writes by a repair, but not
-    /// deletion. The lock's holder can therefore check that the shard is no longer needed and then delete it. No repair can start to rely
-    /// on the shard between these two steps.
+    /// Locks a shard until the result is disposed. While the lock is held, a repair cannot write the shard and
+    /// <see cref="IDisk.VerifyAsync"/> waits, but the shard can still be deleted. The lock's holder can therefore check that the shard is
+    /// no longer needed and then delete it. No repair can start to rely on the shard between these two steps.
     /// </summary>
     ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken);
 }

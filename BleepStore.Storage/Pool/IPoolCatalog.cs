@@ -7,7 +7,7 @@ namespace BleepStore.Storage.Pool;
 /// True if the blob has an owner row, the metadata row that maps a blob ID to its object version or part. That row exists from the blob's
 /// commit until its garbage collection.
 /// </param>
-/// <param name="Blob">The blob's current location, or null if no version or part uses it. Its length is that of the stored data.</param>
+/// <param name="Blob">The blob's current location and stored length, or null if no version or part uses the blob.</param>
 internal readonly record struct CatalogEntry(bool IsOwned, StoredBlob? Blob);
 
 /// <summary>A queued request to delete a shard that its blob no longer needs.</summary>
@@ -21,9 +21,10 @@ internal interface IPoolCatalog
     ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Compares and swaps the pool map. The map's epoch increases with every change that can require blobs to move. After this method has
-    /// returned true, two guarantees hold. A blob whose locator is committed with a different epoch is queued for repair. Every blob that
-    /// was committed earlier is visible to <see cref="ListBlobsAsync"/>.
+    /// Compares and swaps the pool map. The map's epoch increases with every change that can require blobs to move. Each blob's locator
+    /// (its stored <see cref="Placement"/>) also contains an epoch. After this method returns true, <see cref="ListBlobsAsync"/> sees every
+    /// blob that was committed before the swap. A blob that is committed after the swap is queued for repair if its epoch differs from
+    /// <paramref name="epoch"/>.
     /// </summary>
     ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken);
 

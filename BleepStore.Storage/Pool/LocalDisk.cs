@@ -144,8 +144,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
         }
 
-        // Check the mount before and after the deletion. The first check keeps the deletion from removing a replica on another disk that is now mounted at this
-        // path. The second check proves that a file that was not found is really gone.
+        // Check the mount before and after the deletion. The first check detects a different disk mounted at this path, whose replica must
+        // not be deleted. The second check detects an unmount during the deletion, which would make the file look already deleted.
         await session.RunAsync(session.Files.RequireMounted, cancellationToken);
         await session.WaitAsync(RemoveAsync(), cancellationToken);
         await session.RunAsync(session.Files.RequireMounted, cancellationToken);

@@ -32,11 +32,14 @@ internal sealed class LocalDiskSet : IDiskSet
     /// <summary>The paths of all directories, without symbolic links.</summary>
     public ImmutableArray<string> RealPaths => [.. _mounts.Directories.Select(directory => directory.Content.RealPath)];
 
-    /// <summary>The latest server start that an online disk has recorded, or 0 if all disks are new.</summary>
+    /// <summary>
+    /// The highest boot number on any online disk, or 0 if all disks are new. The boot number increases with every server start.
+    /// </summary>
     public uint HighestBoot => _mounts.Directories.Max(directory => directory.Session?.Root.HighestBoot) ?? 0;
 
     /// <summary>
-    /// Returns true if no blob needs a disk. When such a disk goes offline, the node forgets it, unless the configuration lists it.
+    /// Returns true if the given disk is drained, which means that no blob needs it. The node forgets a drained disk that goes offline,
+    /// unless the disk is in the configuration.
     /// </summary>
     public Func<DiskId, bool> IsDrained { get; set; } = static _ => false;
 
@@ -66,7 +69,9 @@ internal sealed class LocalDiskSet : IDiskSet
         return set;
     }
 
-    /// <summary>Durably records a server start on every online disk. An offline disk records it when it returns.</summary>
+    /// <summary>
+    /// Durably writes this server run's boot number to every online disk. An offline disk receives the number when it returns.
+    /// </summary>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/>.</param>
     /// <exception cref="StorageUnavailableException">No disk is writable.</exception>
     public async ValueTask ClaimAsync(uint boot, CancellationToken cancellationToken)
@@ -239,8 +244,8 @@ internal sealed class LocalDiskSet : IDiskSet
         _mounts.TrySave();
     }
 
-    // Forgets drained, offline disks that the configuration does not list. Their directories would otherwise be reported as unusable. Also,
-    // if another node on the same host created a disk in such a directory, this node would take that disk over.
+    // Forgets drained, offline disks that the configuration does not list. If the node kept probing their directories, it would report them
+    // as unusable. It would also take over any disk that another node on the same host later created there.
     private void ForgetRemovedDisks()
     {
         if (!_changes.Wait(0, CancellationToken.None))

@@ -33,8 +33,8 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
     public string? Zone { get; init; }
 
     /// <summary>
-    /// True if this node cannot hold any shards yet. Empty directories are then initialized as disks. Every configured directory must then
-    /// be usable.
+    /// True if no shards can have been stored on this node yet. In that case, every configured directory must be usable, and empty
+    /// directories are initialized as disks.
     /// </summary>
     public bool IsFirstStart { get; init; }
 
@@ -59,7 +59,7 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
     /// </summary>
     public int StallProbes { get; init; } = 30;
 
-    /// <summary>The time for which startup, shutdown and operators' commands wait for a directory.</summary>
+    /// <summary>How long to wait for a directory to respond during startup, shutdown or an operator's command.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>Returns the file system for a path. A failed sync must throw instead of ending the process.</summary>
@@ -75,7 +75,7 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
 
         public void End(Exception exception)
         {
-            // The caller throws the exception next, which fails only the affected disk.
+            // Do not end the process. The caller goes on to throw the exception, and only the affected disk is marked as failed.
         }
     }
 }

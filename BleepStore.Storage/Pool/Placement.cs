@@ -29,9 +29,9 @@ internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
     public const string BackendName = "pool";
 
     /// <summary>
-    /// The epoch of the pool map that the placement satisfies, or 0 if the blob needs repair. The map's epoch increases with every change
-    /// that can require blobs to move. The metadata store queues a repair whenever a locator is committed with an epoch other than the
-    /// current one.
+    /// The pool map's epoch at the time when this placement was found to satisfy the map, or 0 if the blob needs repair. The map's epoch
+    /// increases with every change that can require blobs to move. The metadata store queues a repair whenever a locator is committed with
+    /// an epoch other than the current one.
     /// </summary>
     public long Epoch { get; init; }
 

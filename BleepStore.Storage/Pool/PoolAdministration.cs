@@ -5,7 +5,9 @@ namespace BleepStore.Storage.Pool;
 /// <summary>Applies operators' changes to the pool. The changes are stored in the metadata, so they continue after restarts.</summary>
 internal sealed class PoolAdministration(PoolContext pool)
 {
-    /// <summary>Starts moving all shards off a disk. Returns a warning if the drain changes the erasure code, or null.</summary>
+    /// <summary>
+    /// Starts moving all shards off a disk. Returns a warning if the drain changes the erasure code, and null if it does not.
+    /// </summary>
     /// <exception cref="PoolChangeException">The other disks cannot provide the same redundancy, or lack the space.</exception>
     public async ValueTask<string?> DrainAsync(DiskId disk, CancellationToken cancellationToken)
     {
@@ -104,8 +106,9 @@ internal sealed class PoolAdministration(PoolContext pool)
             .Select(entry => before.Find(entry.Id)?.Status).OfType<DiskStatus>()
             .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path)).Sum(status => status.AvailableBytes);
 
-        // Try to avoid adding up the blob sizes, which is exact but slow. The disk's used space is an upper bound, because it includes
-        // other files on the device. An offline disk needs no check, because its shards must be rebuilt in any case.
+        // Adding up the blob sizes is exact but slow. If the code stays the same, skip that step in two cases. First, the disk is offline,
+        // so its shards must be rebuilt anyway. Second, the other disks have room for all the used space on the disk's device, which is at
+        // least the size of its shards.
         if (after.Code == before.Code && (before.Find(id)?.Status is not { IsOnline: true } status || status.TotalBytes - status.AvailableBytes <= available))
         {
             return;

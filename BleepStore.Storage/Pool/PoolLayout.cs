@@ -17,7 +17,8 @@ internal sealed class PoolLayout
             _disks[disk.Id] = disk;
         }
 
-        // A node that has not reported its disks counts as one offline disk. Otherwise, the first node of a new cluster would accept writes alone.
+        // A node that has not reported its disks counts as one offline disk. If such nodes were ignored, the first node of a new cluster
+        // would consider itself the whole pool and accept writes alone.
         SilentNodes = [.. nodes.Where(node => !map.Disks.Any(entry => entry.Node == node && !entry.IsGone))];
         var placeholders = SilentNodes.Select(node => new DiskEntry(0, node, Zone: null, "", "", HasLegacyBlobs: false));
         Configured = ErasureCode.TryParse(map.Code, out var code) ? code : null;
@@ -57,7 +58,10 @@ internal sealed class PoolLayout
     /// <summary>Returns true if a disk is online or may return.</summary>
     public bool MayBeReadable(DiskId id) => IsOnline(id) || _members.GetValueOrDefault(id) is { Entry.IsGone: false };
 
-    /// <summary>Returns a blob's placement. A blob of the local backend may have a replica on any disk that predates the pool.</summary>
+    /// <summary>
+    /// Returns a blob's placement. A blob that was written before the pool existed has no stored placement. It may have a replica on any
+    /// disk that predates the pool.
+    /// </summary>
     public Placement PlacementOf(StoredBlob blob)
     {
         if (blob.Backend == Placement.BackendName)
@@ -71,7 +75,10 @@ internal sealed class PoolLayout
         return new Placement(1, [.. holders.Select(id => new Slot(id, blob.Locator, IsSuspect: true))]);
     }
 
-    /// <summary>Returns true if a blob may keep its code. Adding disks alone does not convert blobs between two erasure codes.</summary>
+    /// <summary>
+    /// Returns true if a blob may keep its code. If added disks change the default code, blobs that are already erasure-coded are not
+    /// converted for that reason alone.
+    /// </summary>
     public bool Accepts(ErasureCode code, long length)
         => code == Code || code == Code.For(length) || (Configured != Code && code.Data > 1 && code.Parity >= Code.Parity && Domains.Fits(code));
 
@@ -88,8 +95,8 @@ internal sealed class PoolLayout
     public Placement Stamp(Placement placement, long length) => placement with { Epoch = IsSatisfiedBy(placement, length) ? Map.Epoch : 0 };
 
     /// <summary>
-    /// Returns the keeper of each slot (shard position). A keeper is a disk whose shard may stay there and is not marked as possibly damaged. A slot without a
-    /// keeper gets the default ID, which means no disk.
+    /// Finds the shards that can stay where they are. A shard that is marked as possibly damaged cannot stay. For each slot (shard
+    /// position), returns the disk that keeps its shard, or the default ID if there is none.
     /// </summary>
     public DiskId[] FindKeepers(ErasureCode code, ImmutableArray<Slot> slots)
     {
@@ -108,8 +115,8 @@ internal sealed class PoolLayout
     }
 
     /// <summary>
-    /// Chooses a disk for each slot (shard position) that has no disk in <paramref name="keepers"/>, at random and weighted by free space. The result is null
-    /// for a slot that already has a disk, and for a slot for which no disk is available.
+    /// Chooses a disk for each slot (shard position) that has no disk in <paramref name="keepers"/>. The choice is random and weighted by
+    /// free space. A slot's entry in the result is null if the slot already has a disk, or if no disk is available.
     /// </summary>
     /// <param name="keepers">The disks that already hold shards, by slot. May be empty.</param>
     /// <param name="shardLength">The free space that a disk needs.</param>
@@ -126,7 +133,8 @@ internal sealed class PoolLayout
             }
         }
 
-        // Sorting by exponentially distributed keys draws without replacement, in proportion to the weights.
+        // This is weighted random sampling without replacement. Each disk gets an exponentially distributed key, divided by its free space,
+        // and the disks with the lowest keys are tried first.
         var order = (Member[])_candidates.Clone();
         var keys = Array.ConvertAll(order, member => member.Disk!.Status is { IsOnline: true } status && status.AvailableBytes >= shardLength
             ? -Math.Log(Draw(seed, member.Entry.Id)) / Math.Max(1, status.AvailableBytes)

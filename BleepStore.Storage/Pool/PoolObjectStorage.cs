@@ -9,7 +9,10 @@ namespace BleepStore.Storage.Pool;
 /// </summary>
 internal sealed class PoolObjectStorage : IObjectStorage
 {
-    /// <summary>The longest repair queue that <see cref="RefreshStatusAsync"/> recounts. A longer one is counted only in the background.</summary>
+    /// <summary>
+    /// <see cref="RefreshStatusAsync"/> counts the repair queue again only if the queue holds at most this many blobs. A longer queue is
+    /// counted only in the background.
+    /// </summary>
     public const int MaxRecountedBlobs = 100_000;
 
     private readonly PoolWriter _writer;
@@ -186,7 +189,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
         {
             if (layout.Find(id) is ILocalDisk { Status.IsOnline: true } disk && await BlobRepairer.TryVerifyAsync(disk, shard, cancellationToken) is { } state)
             {
-                // A blob of the local backend need not be on every disk.
+                // A blob that predates the pool lists every disk that might hold it, so a missing replica of such a blob is not damage.
                 var isDamaged = state == ShardState.Corrupt || (state == ShardState.Missing && blob.Backend == Name);
                 bytes += state == ShardState.Missing ? 0 : shard.Length;
                 damaged += isDamaged && await Damage.RecordAsync(id, shard, cancellationToken) ? 1 : 0;

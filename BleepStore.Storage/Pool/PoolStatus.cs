@@ -36,7 +36,7 @@ internal readonly record struct BlobTally(long Blobs, long Bytes)
 /// <param name="Code">The code for new blobs above <see cref="ErasureCode.ReplicationThreshold"/>.</param>
 internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, ImmutableArray<DiskReport> Disks)
 {
-    /// <summary>Blobs with fewer intact, reachable shards than their code has. Includes <see cref="Unreadable"/>.</summary>
+    /// <summary>Blobs with at least one shard that is missing, damaged or unreachable. Includes <see cref="Unreadable"/>.</summary>
     public BlobTally UnderReplicated { get; init; }
 
     /// <summary>Blobs with too few intact, reachable shards to be read.</summary>

@@ -9,12 +9,14 @@ namespace BleepStore.Storage.Pool;
 /// Computes a stripe's parity frames from its k data frames, or restores lost data frames from any k intact frames. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Parity shard r is the sum over the data shards c of shard c times 1 / (r xor c) in <see cref="GaloisField"/>, where r counts from k.
-/// This Cauchy matrix is part of the stored format, and equals that of ISA-L's <c>gf_gen_cauchy1_matrix</c>.
+/// The data shards are numbered from 0 to k - 1, and the parity shards from k upward. Parity shard r is the sum of
+/// <c>shard[c] / (r xor c)</c> over all data shards c, computed in <see cref="GaloisField"/>. The coefficients form a Cauchy matrix, which
+/// is part of the stored format, and equals that of ISA-L's <c>gf_gen_cauchy1_matrix</c>.
 /// </remarks>
 internal sealed class ReedSolomon
 {
-    // The table of a coefficient holds its products with the 16 low nibbles, followed by its products with the 16 high nibbles.
+    // Each matrix coefficient has a multiplication table. The first 16 entries are the products for each value of a byte's low nibble, and
+    // the next 16 are the products for each value of its high nibble.
     private const int Nibbles = 16;
     private const int TableSize = 2 * Nibbles;
     private const int VectorSize = 16;

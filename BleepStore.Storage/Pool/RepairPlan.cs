@@ -7,8 +7,8 @@ namespace BleepStore.Storage.Pool;
 internal sealed record Eviction(DiskId Source, HashSet<DiskId> Excluded);
 
 /// <summary>
-/// The shards that a repair can write now to bring a blob closer to its wanted placement. The arrays are indexed by slot, which is the position of a shard in
-/// the blob's locator.
+/// Describes which shards a repair keeps and which it writes, given the disks that are available now. The arrays are indexed by slot, which
+/// is the position of a shard in the blob's locator.
 /// </summary>
 /// <param name="Code">The blob's code after the repair.</param>
 /// <param name="Existing">
@@ -54,8 +54,8 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     }
 
     /// <summary>
-    /// Returns the slots after the repair. An old shard is dropped if a new shard took its slot. A surplus shard is also dropped, but only
-    /// if every remaining shard is known to be intact.
+    /// Returns the slots after the repair. An old shard is dropped if a new shard took its slot. Old shards in excess of the code's shard
+    /// count are also dropped, but only if every remaining shard is known to be intact.
     /// </summary>
     /// <param name="written">The new shards by slot. Empty if none were written.</param>
     /// <param name="areKeepersIntact">True if the keepers have just been verified.</param>

@@ -73,7 +73,9 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
     /// <summary>Returns true if the open stream is positioned at the given stripe's frame. No fetch may be pending.</summary>
     public bool IsAt(long stripe) => _stream is not null && _position == stripe * Frames.Size && _position < _end;
 
-    /// <summary>Starts to fetch an untried frame. If the shard must be opened, it is opened up to <paramref name="lastStripe"/>.</summary>
+    /// <summary>
+    /// Starts to fetch an untried frame. If a new stream must be opened, its range ends with <paramref name="lastStripe"/>.
+    /// </summary>
     public void Fetch(long stripe, long lastStripe)
     {
         (_stripe, StartedAt) = (stripe, time.GetTimestamp());
@@ -160,7 +162,7 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
             }
             else
             {
-                // No later frame is longer than the first one fetched.
+                // The buffer is rented once and reused, because later frames are never longer than the first one fetched.
                 var length = (int)Math.Min(Frames.Size, _end - _position);
                 _frame ??= Frames.Rent(length);
                 await _stream.ReadExactlyAsync(_frame.AsMemory(0, length), cancellationToken);
@@ -189,7 +191,7 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
             return FrameState.Corrupt;
         }
 
-        // A connection may have been closed only because the client read slowly, so a new one is worth trying.
+        // The stream was already open, and its connection may have timed out while the client was reading slowly. Retry with a new stream.
         if (wasOpen)
         {
             return FrameState.Untried;
@@ -227,7 +229,7 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
         }
         catch (Exception exception)
         {
-            // The frames that were read are verified, so this error must not fail the read.
+            // The frames from this stream have already been verified, so a failure to close it must not fail the read.
             Failure ??= exception;
         }
     }

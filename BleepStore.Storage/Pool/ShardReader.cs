@@ -1,6 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Reads a range of a blob from its shards, stripe by stripe. It reads only the data frames that the range needs, unless it must decode.</summary>
+/// <summary>
+/// Reads a range of a blob from its shards, stripe by stripe. A stripe consists of one block, called a frame, from each shard. Only the
+/// data frames in the range are read, unless a frame must be reconstructed from the other shards.
+/// </summary>
 internal sealed class ShardReader : ReadOnlyStream
 {
     private readonly ErasureCode _code;
@@ -32,8 +35,8 @@ internal sealed class ShardReader : ReadOnlyStream
     private int StripeSize => _code.Data * Frames.Size;
 
     /// <summary>
-    /// Opens a range and loads its first stripe. Returns null if no shard exists. That is the case if every disk in the placement confirms
-    /// that it lacks its shard. For later stripes, the stream throws the same exceptions as this method.
+    /// Opens a range and loads its first stripe. Returns null if every disk in the placement confirms that it lacks its shard. If a later
+    /// stripe cannot be loaded, the stream throws the same exceptions as this method.
     /// </summary>
     /// <param name="placement">The shards. If they are replicas, there may be any number of slots.</param>
     /// <param name="findDisk">Returns a disk, or null if it is unknown.</param>

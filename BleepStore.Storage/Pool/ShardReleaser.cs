@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Deletes shards on this node's disks that their blobs no longer need. A release is a queued request to delete one shard. The shard is deleted only after the
+/// Deletes unneeded shards from this node's disks. A release is a queued request to delete one shard. The shard is deleted only after the
 /// current metadata has confirmed that no blob needs it.
 /// </summary>
 /// <param name="mayDelete">Returns false if the metadata may be outdated or belong to another copy of the store.</param>
@@ -117,8 +117,9 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
                     return false;
                 }
 
-                // A repair may have written this shard and be about to commit it. Raising the revision makes that commit fail, and the lock
-                // makes any later repair wait until the shard has been deleted. That repair then writes the shard again.
+                // A repair may have written this shard and be about to commit it. Raise the revision of the blob's locator so that the
+                // repair's commit fails. A repair that starts later waits for the lock until the shard has been deleted, and then writes
+                // the shard again.
                 var fenced = layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length);
                 if (!await pool.Catalog.RelocateAsync(blob, fenced.ToString(), [], cancellationToken))
                 {

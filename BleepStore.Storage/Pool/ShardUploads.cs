@@ -72,7 +72,7 @@ internal sealed class ShardUploads : IAsyncDisposable
             upload.Goal = goal;
         }
 
-        // A target is dropped only while it holds up the write. A lag check that became due before this wait is therefore skipped.
+        // Discard any lag check that the timer requested before this wait. A target may be dropped only while the write is waiting for it.
         _isCheckDue = false;
         await using var registration = _progress.SignalOn(cancellationToken);
         while (Slowest() < goal)

@@ -23,7 +23,8 @@ internal static class ShardWriter
     /// <remarks>A target that is dropped or canceled during its final sync may still store its shard. The result does not list that shard.</remarks>
     /// <param name="length">The blob's length, or null if unknown.</param>
     /// <param name="isEnough">
-    /// Takes one flag per target and says whether the flagged targets suffice. A slow target is dropped only if the rest suffice.
+    /// Receives one flag per target, which is true if the target is keeping up. Returns true if the write can succeed with only those
+    /// targets. Slow targets are dropped only in that case.
     /// </param>
     public static async ValueTask<ShardWrite> WriteAsync(
         BlobId blob, ErasureCode code, IReadOnlyList<IDisk?> targets, Stream content, long? length,
@@ -71,7 +72,8 @@ internal static class ShardWriter
             Encode(code, stripe, frameLength, read);
             if (read < wanted || total == length)
             {
-                // The source reports a digest mismatch only on the read that reaches its end. Do that read before the last stripe is passed to the disks.
+                // The source stream reports a digest mismatch only when it is read to the end. Read to the end before passing the last
+                // stripe to the disks, so that they never store a rejected blob.
                 if (length is not null && (read < wanted || await content.ReadAsync(new byte[1], cancellationToken) > 0))
                 {
                     throw new EndOfStreamException(string.Create(CultureInfo.InvariantCulture, $"The source does not have the declared length of {length} bytes."));
@@ -82,7 +84,7 @@ internal static class ShardWriter
                 break;
             }
 
-            // If the length is unknown, the newest stripe may turn out to be the last.
+            // If the length is unknown, hold back the newest stripe, because it may turn out to be the last.
             var ready = (length is null ? ring.Added - 1 : ring.Added) * Frames.Size;
             uploads.ReleaseStripes();
             if (ring.IsFull || ready - ring.Published >= ring.Batch * Frames.Size)

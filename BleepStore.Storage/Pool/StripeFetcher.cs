@@ -264,7 +264,8 @@ internal sealed class StripeFetcher : IAsyncDisposable
         return rank;
     }
 
-    // A timer that is already set belongs to an earlier fetch, so it fires soon enough. A healthy read therefore rarely touches the timer.
+    // Leave a running timer unchanged. It was set for an earlier fetch, so it fires no later than the current fetch needs. As a result, the
+    // timer is rarely changed while the disks respond quickly.
     private void SetTimer(TimeSpan? delay)
     {
         if (delay is { } due && !_isTimerSet)

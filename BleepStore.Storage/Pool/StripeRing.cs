@@ -43,7 +43,7 @@ internal sealed class StripeRing : IDisposable
     /// <summary>True if <see cref="Published"/> is final. Read this property before <see cref="Published"/>.</summary>
     public bool IsComplete => _isComplete;
 
-    /// <summary>Returns the place of the stripe that contains a position, from 0 to <see cref="Depth"/> - 1.</summary>
+    /// <summary>Maps a position to the index of its stripe in the ring, from 0 to <see cref="Depth"/> - 1.</summary>
     public int PlaceOf(long position) => (int)(position / Frames.Size % Depth);
 
     /// <summary>Adds a stripe and returns its data frames followed by its parity frames. The ring must not be full.</summary>
@@ -77,7 +77,7 @@ internal sealed class StripeRing : IDisposable
         return count;
     }
 
-    /// <summary>Returns the buffers of the stripes that end at or before a position. No target may read them afterward.</summary>
+    /// <summary>Frees the buffers of the stripes that end at or before a position. No target may read them afterward.</summary>
     public void Release(long position)
     {
         for (; _released < Math.Min(_added, position / Frames.Size); _released++)

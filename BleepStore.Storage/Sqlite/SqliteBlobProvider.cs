@@ -21,7 +21,8 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     // Allows 2^26 frames of 64 KiB, or 4 TiB, per object.
     public const int FrameBits = 26;
 
-    // Large pages suit 64 KiB frames. Purges use a weaker sync setting, because a purge that is lost in a crash is repeated after the restart.
+    // Large pages suit 64 KiB frames. A weaker sync setting is enough for purging, because the purge is repeated after the restart if a
+    // crash undoes it.
     private const string Settings = "PRAGMA page_size = 32768; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;";
     private const string PurgeSettings = "PRAGMA synchronous = NORMAL;";
 

@@ -164,7 +164,8 @@ internal sealed class Pack
     }
 
     /// <summary>
-    /// Stops appends and writes the table (index) file, which allows the pack to be closed. Deletes the pack if it has no live blobs.
+    /// Stops appending to the pack and saves its table (index) to a file. The pack can then be closed. Deletes the pack if it has no live
+    /// blobs.
     /// </summary>
     public void Seal()
     {
@@ -184,8 +185,8 @@ internal sealed class Pack
     }
 
     /// <summary>
-    /// Stops appends after an error. Any data after the known entries can be ignored, because it was never acknowledged. This method
-    /// writes nothing, because the disk may have failed.
+    /// Stops appending to the pack after an error. The file may contain data past the last known entry. That data can be ignored, because
+    /// its write was never acknowledged. This method writes nothing, because the disk may have failed.
     /// </summary>
     public void Abandon()
     {
@@ -229,8 +230,9 @@ internal sealed class Pack
 
     /// <summary>Deletes the pack if it has no live blobs.</summary>
     /// <remarks>
-    /// An earlier process may have marked the blobs as deleted in the pack without syncing it, so a power loss could bring the blobs
-    /// back. This method therefore syncs the directory after it deletes the pack file, before the blobs are reported as deleted.
+    /// This method syncs the directory after deleting the pack file, so the deletion is durable before it is reported. The deletion marks
+    /// inside the pack are not enough, because an earlier process may have written them without a sync. If a power loss brought the file
+    /// back, its blobs could be live again.
     /// </remarks>
     public void RemoveIfEmpty()
     {

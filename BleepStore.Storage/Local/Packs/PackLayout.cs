@@ -30,8 +30,8 @@ namespace BleepStore.Storage.Local.Packs;
 ///   blob    data and trailer, as defined by BlobLayout
 ///   zero    up to the next multiple of 512
 /// </code>
-/// The pack id is secret and seeds every entry checksum, so user data cannot be mistaken for an entry. Any other state value indicates
-/// corruption. In a deleted entry, whole pages after the header may be holes.
+/// The pack id is secret and seeds every entry checksum, so user data cannot be mistaken for an entry. An entry is corrupt if its state
+/// field holds neither of the two values above. In a deleted entry, whole pages after the header may be holes.
 /// </remarks>
 internal static class PackLayout
 {

@@ -73,8 +73,8 @@ internal sealed class PackStore : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the pack that holds a blob if another program has deleted the pack's file, and null otherwise. A deleted file stays
-    /// readable while it is open, so without this check the loss would go unnoticed until a restart.
+    /// Checks whether another program has deleted the pack file that holds a blob. Returns the pack if so, and null if not. A deleted file
+    /// stays readable while it is open, so without this check the loss would go unnoticed until a restart.
     /// </summary>
     public Pack? FindUnlinked(StoredBlob blob)
     {

@@ -23,7 +23,8 @@ namespace BleepStore.Storage.Local.Packs;
 /// entries   32 bytes each: blob id (16), original and current offset (u32 each, in sectors), length (u32), zero (u32)
 /// states    1 byte each, not in the checksum: 2 for a live blob, 1 for a dead one
 /// </code>
-/// No state is zero, because a sector that a power loss left unwritten reads as zeros. Version 1, which is still read, used 0 for a live blob.
+/// Zero is not a valid state, because an unwritten sector reads as zeros after a power loss and must not make deleted blobs look live.
+/// Version 1, which is still read, used 0 for a live blob.
 /// A deletion is synced first to the pack and then to this file. It is acknowledged only after both syncs. A power loss between the two
 /// syncs leaves the blob listed as live in this file. The unacknowledged deletion is later retried, and the retry corrects this file.
 /// </remarks>
