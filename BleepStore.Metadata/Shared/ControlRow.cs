@@ -26,8 +26,8 @@ internal sealed record Copier(long Id, DateTimeOffset SeenAt)
 }
 
 /// <summary>
-/// The single row of store-wide state. Every batch of commands reads this row, but object writes never change it. It also serves as the
-/// guard (optimistic lock) for all buckets, accounts, credentials and identities.
+/// The single row of store-wide state. Every batch of commands reads this row, but writing an object never changes it. The row also serves
+/// as the guard (optimistic lock) for all buckets, accounts, credentials and identities.
 /// </summary>
 internal sealed record ControlRow
 {

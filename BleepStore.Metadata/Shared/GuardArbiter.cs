@@ -26,9 +26,9 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     private long? _contendedAt;
 
     /// <summary>
-    /// True if the next commit should only publish a reservation, without any commands. Another process that cannot wait for this process's
-    /// next commit rewrites this process's lane row. That rewrite cancels the commit in flight. Without a reservation, a slow batch could
-    /// be canceled every time.
+    /// True if the next commit should contain only a reservation and no commands. Other processes can cancel this process's commit by
+    /// rewriting its lane row, which could happen to every attempt of a slow batch. A reservation makes them wait before they rewrite the
+    /// row.
     /// </summary>
     public bool MustAnnounce => _conflicts > ConflictsBeforeReserving && view.Own.Value.Reservation is null;
 
@@ -94,10 +94,11 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     private bool IsLost(RowKey guard)
         => _conflicts >= ConflictsBeforeReserving && _expected.TryGetValue(guard, out var expected) && !RowCommitBuilder.AreEqual(expected, loader.FindGuard(guard));
 
-    // Returns true if another process has reserved the guard and its lease has not expired. The lease starts when that reservation becomes
-    // first in line for the guard. If the reserving process has stopped, it therefore delays other processes for only one lease. If this
-    // process has closed a bucket to other writers (see BucketCloser), it ignores reservations of the control row. The processes that made
-    // those reservations are waiting for this process to reopen the bucket.
+    // Returns true if another process has reserved the guard and the reservation's lease has not expired. The lease starts when the
+    // reservation becomes first in line for the guard. A process that has stopped therefore delays the others for only one lease.
+    //
+    // There is one exception. While this process has a bucket closed to other writers (see BucketCloser), it ignores reservations of the
+    // control row's guard. The processes that made those reservations are themselves waiting for this process to reopen the bucket.
     private bool IsReserved(RowKey guard)
         => !(guard.Equals(Guards.Control) && view.Control.Value.FindClosure(view.Owner) is not null)
             && _ahead.Exists(peer => peer.Reservation.Guards.Contains(guard) && _waiting.Observe(peer.Lane, peer.Reservation.Ticket) < peer.Reservation.Lease);

@@ -131,8 +131,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     private async ValueTask<bool> RewriteIdleAsync(
         StoreState state, Func<LaneMember, bool> select, long sequence, TimeSpan idleTime, TimeSpan roundTrip, CancellationToken cancellationToken)
     {
-        // A process publishes a reservation (see GuardArbiter) after it has failed to commit several times. Wait for the reservation's full
-        // lease before rewriting that process's lane.
+        // A process that has failed to commit several times publishes a reservation, which asks other processes to wait for a period called
+        // the lease (see GuardArbiter). Wait for the full lease before rewriting that process's lane.
         var lanes = state.Control.Value.Members.Where(select).Select(member => (Number: member.Lane, Row: state.Lanes[member.Lane])).ToList();
         var idle = lanes.FindAll(lane => _unchanged.Observe(lane.Number, lane.Row.Value.Version) >= Max(idleTime, LeaseOf(lane.Row.Value)));
         if (idle.Count > 0)
@@ -146,8 +146,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
         return lanes.Count > 0;
 
-        // During a barrier (idleTime is zero), the caller has blocked writes to a bucket (see BucketCloser). A process that has reserved
-        // the control row is usually waiting to write to that bucket, so it cannot commit. Do not wait for the lease of such a reservation.
+        // During a barrier (idleTime is zero), do not wait for a process that has reserved the control row. That process usually cannot
+        // commit anyway, because it is waiting for a bucket that the barrier's caller has closed to writes (see BucketCloser).
         TimeSpan LeaseOf(LaneRow lane) => lane.Reservation is { } reservation && !(idleTime == TimeSpan.Zero && reservation.Guards.Contains(Guards.Control)) ? reservation.Lease : default;
     }
 }

@@ -37,8 +37,9 @@ internal sealed class LaneView(long owner, TimeProvider timers)
         => Control.Value.Members.Where(member => member.Owner != owner).Select(member => (member, _lanes[member.Lane].Value));
 
     /// <summary>
-    /// The sequence number up to which all commands have committed. It is valid only directly after this process has committed, because a
-    /// successful commit proves that no process has become a writer since this view was read.
+    /// The sequence number up to which all commands have committed. The value is valid only directly after this process has committed. At
+    /// other times, this view may be missing a new writer. A successful commit rules that out, because a new writer cancels all commits in
+    /// flight before it starts to write.
     /// </summary>
     public long Watermark => Control.Value.Members.Min(member => _lanes[member.Lane].Value.Sequence);
 

@@ -88,9 +88,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
 
     /// <summary>
     /// Copies a format 1 store without writing to it. In that format, every commit updates the store-wide totals in the head row, so the
-    /// copy is consistent if that row stayed the same. The copier must not register in the control row. Registering would create that row
-    /// from the current totals. Format 1 servers could then keep changing the totals, and the later migration would continue from the
-    /// outdated values.
+    /// copy is consistent if the head row stayed the same. The copier must not register, because a format 1 store has no control row yet
+    /// and registering would create one from the current totals. Format 1 servers would keep updating only the head row, so a later
+    /// migration would start from outdated totals.
     /// </summary>
     private async ValueTask CopyUnmigratedAsync(CancellationToken cancellationToken)
     {
@@ -161,7 +161,8 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     /// <summary>Rereads the rows that have changed since the last call, according to the change log. Returns the number of changed rows.</summary>
     /// <param name="upTo">The last sequence number to process.</param>
     /// <param name="isFinal">
-    /// True to leave the position in the log unchanged, because commits with numbers below <paramref name="upTo"/> may still arrive.
+    /// True for the final round, which does not advance the position in the log. If writers resume before the round ends, they may still
+    /// commit numbers below <paramref name="upTo"/>, and the next round must read those entries.
     /// </param>
     private async ValueTask<int> CatchUpAsync(long upTo, CancellationToken cancellationToken, bool isFinal = false)
     {

@@ -27,8 +27,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
     /// <summary>True if a lookup has missed the cache since the last load.</summary>
     public bool HasMisses => _missedGuards.Count + _missedKeys.Count + _missedRanges.Count > 0;
 
-    // A point read may be stale, because the commit verifies the row's guard. Not every scan has a guard, so scans always read the latest
-    // state.
+    // Point reads can use the local replica. A stale result is safe, because the commit verifies the row's guard. Not every scan has a
+    // guard, so scans always read the latest state.
     private IRowReader PointReader => store.LocalReplica ?? store;
 
     public ReadOnlyMemory<byte>? FindGuard(RowKey key) => key.Equals(Guards.Control) ? view.Control.Stored : Find(_guards, _missedGuards, key);

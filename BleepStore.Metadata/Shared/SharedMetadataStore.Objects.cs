@@ -105,7 +105,8 @@ internal sealed partial class SharedMetadataStore
     /// <inheritdoc/>
     public async ValueTask<VersionPage> ListVersionsAsync(long bucketId, VersionListQuery query, CancellationToken cancellationToken)
     {
-        // Versions move between object rows and version rows, so read both from one snapshot if the database supports it.
+        // A key's object row holds its current object, and version rows hold all other versions. A write can move a version from one
+        // kind of row to the other, so read both kinds from one snapshot if the database supports snapshots.
         var snapshot = _store.HasSnapshots && ReferenceEquals(Current.Rows, _store) ? await _retries.ReadAsync(_store.OpenSnapshotAsync, cancellationToken) : null;
         try
         {

@@ -77,7 +77,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     /// <summary>Blocks until filling completes or fails.</summary>
     internal void WaitUntilFilled() => _filler?.Wait();
 
-    /// <summary>Stops filling. It restarts at the next startup.</summary>
+    /// <summary>Stops filling the reserve file. Filling restarts at the next startup.</summary>
     public void Dispose()
     {
         _filler?.Dispose();

@@ -138,7 +138,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
         }
     }
 
-    /// <summary>Copies the staging object to the target and deletes it. Returns the object that holds the blob.</summary>
+    /// <summary>Copies the staging object to the target, then deletes the staging object. Returns the object that holds the blob.</summary>
     private async Task<ObjectName> MoveToTargetAsync(ObjectName staged, CancellationToken cancellationToken)
     {
         string version;

@@ -278,8 +278,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoredBlob> CopyWholeAsync(StoredBlob source, BlobAddress address, CancellationToken cancellationToken)
     {
-        // Other programs cannot read data that has embedded checksums, so such a copy is named by its blob id. Only plain data is stored
-        // under its S3 key.
+        // The copy keeps the source's format. Only plain data is stored under its S3 key. Data with embedded checksums is stored under its
+        // blob id, because other programs cannot read that format.
         var locator = ObjectLocator.Of(source);
         var target = locator.Format is PlainFormat ? TargetOf(address) : new NewObject(address.Id.ToString());
         try

@@ -15,7 +15,7 @@ namespace BleepStore.Storage.Local;
 /// </remarks>
 internal sealed class BlobReadStream : ReadOnlyStream
 {
-    // Files up to this size are read in one call, because the copy is cheaper than a second read.
+    // Files up to this size are read into an internal buffer in one call. Copying the data from there is cheaper than a second read.
     private const int WholeFileLimit = BlobLayout.FrameSize - 1;
 
     private readonly BlobId _id;
