@@ -82,8 +82,8 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
 
     private async ValueTask RefreshAsync(CancellationToken cancellationToken)
     {
-        // In a shared store, other servers can still add rows with sequence numbers above PublishedSequence. Do not advance the saved
-        // cursor past that number, so that the next refresh finds those rows.
+        // In a shared store, the queue is complete only up to PublishedSequence. Above that number, other servers can still insert rows
+        // between the existing ones. Keep the saved cursor at or below that number, so that the next refresh finds those rows.
         var (position, final) = (_cursor, _isShared ? metadata.PublishedSequence : long.MaxValue);
         for (var count = PageSize; count == PageSize;)
         {

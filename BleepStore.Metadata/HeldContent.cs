@@ -50,8 +50,8 @@ public sealed class HeldContents
     private readonly List<(Func<UInt128, bool> Others, long Since)> _conditions = [];
 
     /// <summary>
-    /// Returns whether a reader has pinned this entry's data by its blob id or upload id. Pins made with a predicate do not count. A pin by
-    /// id lasts until the reader's response is sent.
+    /// Returns whether a reader has pinned this entry's data explicitly, by blob id or upload id. Such a pin lasts until the reader's
+    /// response is sent. This method ignores pins made with a predicate.
     /// </summary>
     public bool Names(GarbageEntry entry) => entry.Kind switch
     {

@@ -7,7 +7,8 @@ namespace BleepStore.Metadata;
 
 /// <summary>
 /// Stores all metadata. Reads use the query methods, and every change is a command. All members are thread-safe. A query never sees a
-/// partially applied command. It also sees every command up to the value that <see cref="PublishedSequence"/> had when the query started.
+/// partially applied command. Commands have sequence numbers, and a query sees every command numbered up to <see cref="PublishedSequence"/>
+/// (as of the query's start).
 /// </summary>
 public interface IMetadataStore : IAsyncDisposable
 {
@@ -161,8 +162,8 @@ public interface IMetadataStore : IAsyncDisposable
         (long Sequence, int Ordinal)? after, long upTo, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reads pending events, oldest first. A command's events are never split across pages, so the last sequence can be used as the cursor. A page
-    /// may therefore exceed <paramref name="limit"/> by up to 999.
+    /// Reads pending events, oldest first. A command's events are never split across pages, so a page may exceed <paramref name="limit"/>
+    /// by up to 999 events. To read the next page, pass the sequence number of the last event.
     /// </summary>
     ValueTask<ImmutableArray<OutboxEvent>> ReadOutboxAsync(long afterSequence, int limit, CancellationToken cancellationToken);
 

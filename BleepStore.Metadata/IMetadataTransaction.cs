@@ -53,7 +53,8 @@ public interface IMetadataTransaction
     }
 
     /// <summary>
-    /// Adjusts a bucket's counters of noncurrent versions and uploads. Does nothing if the initial counting scan has not reached the changed row yet.
+    /// Adjusts a bucket's counters of noncurrent versions and uploads. A scan of the bucket computes their initial values. If that scan has
+    /// not reached the changed row yet, this method does nothing, because the scan will count the row.
     /// </summary>
     internal void AddToUsageCounters(long bucketId, UsageCounters change, Func<UsageCounters, bool> isCovered)
     {

@@ -14,13 +14,14 @@ namespace BleepStore.Metadata;
 /// </para>
 /// <para>
 /// The garbage collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. It may then
-/// delete data whose deletion has a sequence number up to <see cref="Oldest"/>, unless <see cref="Held"/> reports that data as pinned.
+/// collect the data that commands up to sequence <see cref="Oldest"/> have deleted, except for data that <see cref="Held"/> reports as
+/// pinned.
 /// </para>
 /// <para>
 /// To see why this is safe, consider a blob deleted at sequence S. A reader can have found the blob only if it entered at a sequence below
 /// S. If that reader has not narrowed its pin, the oldest sequence is below S, so the blob is kept. If the reader has narrowed its pin, it
-/// recorded the needed content before it released its sequence. The collector therefore sees that the blob is pinned. A reader that enters
-/// after the collector's check sees sequence S or later and cannot find the blob.
+/// recorded the content it needs before it stopped holding back the oldest sequence. The collector therefore finds any needed blob in
+/// <see cref="Held"/>. A reader that enters after the collector's check sees sequence S or later and cannot find the blob.
 /// </para>
 /// <para>
 /// A backup is a long-running reader. While it reads the metadata snapshot, it pins all blobs with a <see cref="HeldContent.Others"/>

@@ -71,7 +71,7 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
             && remembered.Fingerprint.Span.SequenceEqual(Retry.Fingerprint.Span))
         {
             // This is a retry of a write that already succeeded. The object keeps the first attempt's data, so discard this attempt's
-            // blobs. If this exact command was applied before, its blobs already belong to an object and must be kept.
+            // blobs. Skip any blob that already belongs to an object, which happens when the same command is applied twice.
             foreach (var segment in Object.Segments)
             {
                 if (segment.Kind != SegmentKind.Inline && transaction.FindBlobOwner(segment.BlobId) is null)
@@ -109,8 +109,9 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 }
 
 /// <summary>
-/// Checks whether an earlier attempt of a conditional write succeeded. If so, that attempt has made the write's condition false. The caller
-/// must then read the body of the retried request instead of rejecting the request. This command changes nothing.
+/// Checks whether an earlier attempt of a conditional write succeeded. After a successful attempt, the write's condition no longer holds,
+/// so a retry looks like a failed precondition. If the result is true, the caller must read the retry's body instead of rejecting the
+/// request early. This command changes nothing.
 /// </summary>
 public sealed record RecallOperation : MetadataCommand<bool>
 {

@@ -95,8 +95,8 @@ internal sealed record FindBlobSegment : MetadataCommand<Segment?>
 }
 
 /// <summary>
-/// Removes a blob from the repair queue unless a version or part uses it. Returns false if the blob stays queued. True does not mean that
-/// this command removed the entry, because garbage collection can remove the same entry concurrently.
+/// Removes a blob from the repair queue unless a version or part uses it. Returns true if the blob is no longer queued, whether this
+/// command or a concurrent garbage collection removed the entry.
 /// </summary>
 internal sealed record ForgetRepair : MetadataCommand<bool>
 {

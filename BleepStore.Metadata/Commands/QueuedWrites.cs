@@ -38,8 +38,8 @@ internal static class QueuedWrites
 }
 
 /// <summary>
-/// Queues a write for later execution. Idempotent for the same id. The write is always queued, whatever the result. The result is false if
-/// the bucket has a quota, because the write may then still be rejected when it runs.
+/// Queues a write for later execution. Idempotent for the same id. Returns false if the bucket has a quota. The write is still queued in
+/// that case, but it may be rejected when it runs.
 /// </summary>
 public sealed record EnqueueWrite : MetadataCommand<bool>
 {

@@ -20,8 +20,8 @@ public sealed record CollectGarbage : MetadataCommand<bool>
 
     /// <summary>
     /// The locators (storage addresses) from which the blobs of <see cref="Parts"/> were deleted, or null if the storage never relocates
-    /// blobs. A blob may have been relocated after the caller read its part. Such a blob is queued for deletion again, with its new
-    /// locator.
+    /// blobs. If a blob was relocated after the caller read the part row, the blob still exists at its new locator. This command queues
+    /// such a blob for deletion again.
     /// </summary>
     internal ImmutableDictionary<UInt128, string>? DeletedLocators { get; init; }
 
@@ -254,8 +254,8 @@ public sealed record StartBoot : MetadataCommand<uint>
         transaction.PutBoot(new BootRecord(Node, boot, Swept: false));
         if (Server is not null)
         {
-            // Add this server to the list of running servers in the same transaction. Otherwise, another server could conclude that this
-            // server has stopped and delete this server's first blobs as unreferenced.
+            // Add this server to the list of running servers in the same transaction. If another server saw the boot record but no list
+            // entry, it would assume that this server had stopped. It could then delete this server's new blobs as unreferenced.
             transaction.PutServer(Server with { Boot = boot });
         }
 

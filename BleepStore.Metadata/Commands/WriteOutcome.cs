@@ -50,7 +50,8 @@ public enum WriteStatus
     ObjectChanged = 26,
 
     /// <summary>
-    /// The object was overwritten after the conditional multipart upload started, so the condition may match data that the client has not seen.
+    /// The object was overwritten after the multipart upload started. The upload's If-Match condition holds, but possibly for data that the
+    /// client has not seen.
     /// </summary>
     ChangedDuringUpload = 27,
 

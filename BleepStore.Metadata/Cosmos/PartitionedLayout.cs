@@ -10,7 +10,7 @@ namespace BleepStore.Metadata.Cosmos;
 /// Every write is conditional on an ETag, so a delayed write is harmless. Clocks are used only to decide which of two conflicting
 /// transactions waits. Three rules ensure atomicity:
 /// <list type="number">
-/// <item>A record exists before its first lock, and commits only after all of its locks were acknowledged.</item>
+/// <item>A transaction creates its record before it locks any row, and commits only after all locks were acknowledged.</item>
 /// <item>A lock is released only after its record has left the pending state.</item>
 /// <item>A committed record is deleted only after all of its locks were released. A lock without a record therefore belongs to an aborted
 /// transaction.</item>
@@ -136,8 +136,8 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
             }
 
             // If the transaction record no longer exists, the transaction either aborted or finished after the item was read. In that case,
-            // read the item again. After an abort, the item still has its old value. If the item has been rewritten, that write stored the
-            // value that was committed at the time. Either value is a correct result.
+            // read the item again. If the item is unchanged, the transaction aborted, so the old value is correct. If the item has changed,
+            // its value is also correct, because writers only ever store committed values in a row.
             return records[id] is { } record ? ValueOf(item, record) : (await items.ReadAsync(item.Key, cancellationToken)).Value;
         }));
     }
@@ -213,8 +213,8 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         }
     }
 
-    // The caller can ignore a conflict. A conflict means that another writer changed the item, and every write to a locked item removes the
-    // lock.
+    // The caller can ignore a conflict, because it means that another writer has already released the lock. Every write to a locked item
+    // releases the lock.
     private Task<Item?> ReleaseAsync(Item locked, TransactionRecord? record, CancellationToken cancellationToken)
         => items.TryWriteAsync(locked with { Value = ValueOf(locked, record), Lock = null }, cancellationToken);
 

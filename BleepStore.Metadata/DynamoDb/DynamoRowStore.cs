@@ -26,8 +26,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     private readonly DynamoTransactionTracker _transactions;
     private readonly DynamoClock _clock;
 
-    // A row enters this cache only after the transaction that wrote it has finished. If a commit is conditional on a row that is not
-    // cached, the writer must first read that row. The read waits for the row's transaction to finish.
+    // A row enters this cache only after the transaction that wrote it has finished. Before a commit can be conditional on an uncached row,
+    // the writer must read that row, and the read waits for the same transaction. A commit therefore never depends on a row from an
+    // unfinished transaction.
     private readonly RowVersionCache _versions;
     private volatile RowLayout? _layout;
 
@@ -106,8 +107,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     /// <remarks>
     /// To prove that its earlier reads were consistent, the caller checks that the guard rows (optimistic locks) are unchanged. However,
-    /// DynamoDB can expose a transaction's data rows before it exposes the changed guard. This method therefore first checks that no
-    /// transaction is still writing the guards.
+    /// DynamoDB can expose a transaction's new data rows while the guard still has its old value, so the caller would miss the change. This
+    /// method therefore first checks that no transaction is still writing the guards.
     /// </remarks>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadDurableAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
         => await _reader.AreIdleAsync(await GetLayoutAsync(cancellationToken), [.. keys.Where(key => (RowKind)key.Bytes[0] == RowKind.Guard)], cancellationToken)
@@ -125,8 +126,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
         void Collect(RowKey key, Item item)
         {
-            // One scan can send several queries, and a later query can return the same row again. Keep only the newer item. Once the newer
-            // item's transaction has finished, the older item's transaction has finished too.
+            // One scan can send several queries, and a later query can return the same row again. It is enough to wait for the transaction
+            // of the newer item, because that transaction always finishes after the one that wrote the older item.
             if (RowKeys.IsVersioned(key))
             {
                 versioned[key] = item;
@@ -173,9 +174,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
             return false;
         }
 
-        // One row of the transaction, the anchor, lists all the other rows (see DynamoStamp). Prefer this process's lane row (see LaneRow)
-        // as the anchor, because every commit of this process rewrites that row. A newer version of the lane row proves that this
-        // transaction has finished, so other processes rarely have to read the long list.
+        // One row of the transaction, the anchor, lists all the other rows (see DynamoStamp). To confirm that the transaction has finished,
+        // a reader must either check all the listed rows or find a newer version of the anchor. The second check is cheaper, so prefer an
+        // anchor that changes often: the lane row (see LaneRow), which this process rewrites in every commit.
         var expected = commit.Conditions.ToDictionary(condition => condition.Key, condition => condition.Expected);
         var anchor = commit.Conditions.Select(condition => condition.Key).FirstOrDefault(key => (RowKind)key.Bytes[0] == RowKind.Lane, commit.Conditions[0].Key);
         var actions = new List<TransactWriteItem>(commit.Changes.Count);
@@ -220,7 +221,7 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     private static VersionedValue VersionOf(Item item) => new(item[Value].B.ToArray(), DynamoKeys.NumberOf(item[DynamoKeys.Version]));
 
     // A TransactionConflict on the first action (the anchor row) usually means that DynamoDB is still applying this writer's own earlier
-    // request. Do not report that case as a conflict, so that the request is retried.
+    // request. Return false in that case, so that the request is retried instead of being reported as a conflict.
     private static bool IsConflict(TransactionCanceledException cancelled)
         => cancelled.CancellationReasons is [{ Code: not "TransactionConflict" }, ..] reasons
             && reasons.Exists(reason => reason.Code is "ConditionalCheckFailed" or "TransactionConflict");

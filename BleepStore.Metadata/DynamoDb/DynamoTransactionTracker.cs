@@ -8,9 +8,9 @@ namespace BleepStore.Metadata.DynamoDb;
 /// are only read-committed. They can therefore return the new value of one row of a transaction, and afterward still return old values of
 /// its other rows.
 /// <para>
-/// A transaction has finished if TransactGetItems succeeds on its rows. It has also finished if its anchor row (see
-/// <see cref="DynamoStamp"/>) has a later version, because a writer replaces a row only after that row's transaction has finished. Neither
-/// check can make a writer fail.
+/// A transaction has finished if TransactGetItems succeeds on its rows. It has also finished if its anchor (the row that lists its other
+/// rows; see <see cref="DynamoStamp"/>) has since been overwritten. That is because a writer never overwrites a row until the previous
+/// transaction on that row has finished. Neither check can make a writer fail.
 /// </para>
 /// </summary>
 internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProvider time, TimeSpan timeout)
@@ -29,8 +29,8 @@ internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProv
         => Task.WhenAll(rows.Values.GroupBy(stamp => stamp.Anchor).Select(
             stamps => ConfirmAsync(layout, stamps.Key, stamps.Max(stamp => stamp.AnchorVersion), rows.GetValueOrDefault(stamps.Key), cancellationToken)));
 
-    // Waits for the transaction to finish instead of failing the read. If the writer is busy, each retry of the read would find a newer
-    // unfinished transaction, and the caller might never succeed.
+    // Waits for the transaction to finish instead of failing the read. Retrying the read might never succeed: if a writer commits
+    // continuously, each retry could find a newer unfinished transaction.
     private async Task ConfirmAsync(RowLayout layout, RowKey anchor, long version, DynamoStamp? stamp, CancellationToken cancellationToken)
     {
         var attempt = _retries.Begin();

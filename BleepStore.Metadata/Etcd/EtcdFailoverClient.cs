@@ -14,12 +14,13 @@ namespace BleepStore.Metadata.Etcd;
 /// </summary>
 internal sealed class EtcdFailoverClient : IDisposable
 {
-    // A request forwarded to a failed leader gets no response, so the timeout is about as long as a leader election.
+    // A request that is forwarded to a failed leader never gets a response. Wait only about as long as it takes to elect a new leader.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FailbackInterval = TimeSpan.FromSeconds(10);
 
-    // Longer than the request timeout, so that a slow connection attempt can finish for the next request.
+    // Longer than the request timeout, so that a slow connection attempt continues after its request times out. The next request can then
+    // use the connection.
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ImmutableArray<GrpcChannel> _channels;

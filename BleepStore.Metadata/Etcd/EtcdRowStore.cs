@@ -73,7 +73,7 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public async ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken)
     {
-        // Read first. The read fails if etcd is unavailable, and otherwise ensures that the client is using a working member.
+        // Read the head row first to verify that the client is using a working etcd member. The read throws if etcd is unavailable.
         await ReadHeadAsync(cancellationToken);
         return await _client.FindTimeAsync(cancellationToken);
     }

@@ -40,8 +40,9 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
             {
                 if (isLarge || page.Count > LargeRange)
                 {
-                    // Measure the shared prefix from the start key, to include the gap before the first row. If the start key is a prefix
-                    // of that row (as at the start of a bucket), measure from the row instead.
+                    // The hint is the length of the prefix that the start key shares with the last row, so it also covers any gap before
+                    // the first row. If the start key is itself a prefix of the first row (as at the start of a bucket), compare the first
+                    // and last rows instead.
                     var first = rows[0].Key.Bytes.AsSpan().StartsWith(from.Bytes) ? rows[0].Key : from;
                     Remember(to, first.Bytes.AsSpan().CommonPrefixLength(rows[^1].Key.Bytes));
                 }
@@ -57,8 +58,9 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
         return new RowPage(rows, HasMore: false);
     }
 
-    // Returns how many bytes to remove from the prefix to widen the next request. Steps are small near the start and end of the key, where
-    // each byte tends to multiply the size of the range. Larger steps in between limit the number of requests for a long key.
+    // Returns how many bytes to remove from the prefix to widen the next request. Near either end of the key, removing one byte tends to
+    // multiply the number of matching keys, so the steps are small. In the middle of the key, the steps are larger, so that a long key does
+    // not need too many requests.
     private static int Step(int requests, int remainingBytes) => Math.Max(1, Math.Min(requests - 3, remainingBytes / 5));
 
     /// <summary>

@@ -39,8 +39,8 @@ internal static class InheritedFile
     }
 
     /// <summary>
-    /// Evicts a file from the page cache so that later I/O reflects the on-disk state. Use this for a file that is too large to copy. Any
-    /// writes that the file has lost must be recoverable from a write-ahead log.
+    /// Evicts a file from the page cache so that later I/O reflects the on-disk state. Use this for a file that is too large to copy.
+    /// Eviction discards any writes that never reached the disk, so those writes must be recoverable from a write-ahead log.
     /// </summary>
     /// <exception cref="IOException">The file could not be synced.</exception>
     public static void EvictFromPageCache(string path)

@@ -15,9 +15,9 @@ namespace BleepStore.Metadata.Firestore;
 
 /// <summary>
 /// Stores rows as documents in one Firestore collection. Document ids are hashes of the row keys, which avoids hotspots in the id index.
-/// The key itself is an automatically indexed field that starts with the <see cref="RowLayout"/> prefix. The value field starts with the
-/// same prefix, because Firestore indexes that field too. Firestore cannot compare values in a commit. A condition therefore checks that
-/// the document's update time is still the time at which the expected value was written.
+/// The row's key and value are document fields. Firestore indexes both fields automatically, so both start with the <see cref="RowLayout"/>
+/// prefix, which spreads writes across those indexes. Firestore cannot compare values in a commit. A condition therefore checks the
+/// document's update time instead, which must not have changed since the expected value was written.
 /// </summary>
 internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
 {

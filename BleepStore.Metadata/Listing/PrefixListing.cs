@@ -36,8 +36,9 @@ internal static class PrefixListing
         KeyBound? within = null;
         if (query is { KeyMarker: { } key, VersionIdMarker: { } versionId })
         {
-            // If the previous page ended at a null version that has since been deleted, the position to resume from is unknown. Restart at the key's
-            // newest version. This may repeat entries but skips none, which matters to clients that empty a bucket page by page.
+            // A version id normally encodes the version's position, but the id "null" does not. If the previous page ended at a null
+            // version that has since been deleted, the position is unknown, so restart at the key's newest version. This may repeat entries
+            // but skips none, which matters to clients that empty a bucket page by page.
             within = (marker?.Order ?? (VersionIds.CouldBeGiven(versionId) ? VersionIds.FindOrder(versionId) : null)) is { } order
                 ? KeyBound.Below(key, order)
                 : KeyBound.At(key);

@@ -239,7 +239,8 @@ internal sealed class LocalRowStore : IRowStore
         {
             if (JournalLine.Read(writer, line) is not { } read)
             {
-                // A torn final line is an unacknowledged commit. An invalid line anywhere else is corruption.
+                // An invalid last line is a partially written commit that was never acknowledged, so ignore it. An invalid line anywhere
+                // else is corruption.
                 if (lines.Next() is not null)
                 {
                     throw new MetadataFormatException($"Line {lines.Number - 1} of {_path} is corrupt. Restore the file from a backup or undo any manual edits.");

@@ -44,7 +44,9 @@ public sealed record CredentialRecord
 
     public DateTimeOffset CreatedAt { get; init; }
 
-    /// <summary>A policy document that must also allow every request made with this key or its sessions, or null for no restriction.</summary>
+    /// <summary>
+    /// An optional policy document that further restricts this key and its sessions. A request is denied unless this policy also allows it.
+    /// </summary>
     public string? Policy { get; init; }
 
     /// <summary>The time at which the key stops working, or null if it does not expire.</summary>

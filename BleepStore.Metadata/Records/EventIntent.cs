@@ -5,7 +5,8 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>
 /// Describes the event that a command should publish. The request handler builds it from the bucket's notification rules. The store adds
-/// one row to the event queue for each matching target. The S3 event sequencer is the change's order, a unique and increasing timestamp.
+/// one row to the event queue for each matching target. The S3 event's <c>sequencer</c> field comes from the unique, increasing timestamp
+/// that the store assigns to the change.
 /// </summary>
 /// <param name="Id">Unique id of the event, the key for deduplication.</param>
 /// <param name="Type">Event type, e.g. <c>object.created</c>.</param>
@@ -39,8 +40,8 @@ public sealed record EventIntent(
     public string? TraceState { get; init; }
 
     /// <summary>
-    /// Additional values for event formats that need them, or null. If this is not null, the object's <c>content-type</c> and <c>x-amz-meta-*</c>
-    /// headers are added to it when an object event is queued.
+    /// Additional values for event formats that need them, or null. When an object event is queued, the object's <c>content-type</c> and
+    /// <c>x-amz-meta-*</c> headers are added to this dictionary, unless the dictionary is null.
     /// </summary>
     public ImmutableDictionary<string, string>? Details { get; init; }
 

@@ -4,7 +4,9 @@ namespace BleepStore.Metadata.Shared;
 
 /// <summary>A command that has been applied in memory and is waiting for its batch to commit.</summary>
 /// <param name="Error">The exception that rolled the command back, or null.</param>
-/// <param name="NeedsCacheBarrier">True if the command changes or confirms a row that servers keep in their <see cref="RowCaches"/>.</param>
+/// <param name="NeedsCacheBarrier">
+/// True if the command wrote a row that servers keep in their <see cref="RowCaches"/>, or read a credential or identity.
+/// </param>
 internal readonly record struct AppliedCommand(PendingCommand Command, Exception? Error = null, bool NeedsCacheBarrier = false);
 
 /// <summary>The outcome of applying commands in memory. The changed rows are in the <see cref="RowBuffer"/>.</summary>
@@ -15,7 +17,7 @@ internal sealed class AppliedBatch
     /// <summary>The guard rows (optimistic locks) that the applied commands use.</summary>
     public HashSet<RowKey> Guards { get; } = [];
 
-    /// <summary>The guards that other processes also use, and for which deferred commands are therefore waiting.</summary>
+    /// <summary>The guards that deferred commands are waiting for, because other processes are using them.</summary>
     public HashSet<RowKey> WantedGuards { get; } = [];
 
     /// <summary>
@@ -34,7 +36,8 @@ internal sealed class AppliedBatch
 /// </summary>
 internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer rows, CommandScope scope, SharedTransaction transaction, GuardArbiter arbiter, BucketCloser closer)
 {
-    // Leaves space for the bookkeeping rows of a commit: this process's lane row, the control row and a change log row for RowCopier.
+    // Leaves space for the bookkeeping rows of a commit: the lane row (which records this process's commits), the control row (store-wide
+    // state) and a change log row for RowCopier.
     private const int ReservedRows = 3;
     private const int BytesPerGuard = 64;
 
@@ -108,7 +111,8 @@ internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer row
             return true;
         }
 
-        // Close a bucket to other writers only if the command changes something. A rejected DeleteBucket, for example, does not.
+        // Close a bucket to other writers only if the command changes something. For example, a rejected DeleteBucket changes nothing, so
+        // its bucket stays open.
         var exclusive = transaction.HasCommandChanged && scope.ExclusiveBuckets.Count > 0 ? scope.ExclusiveBuckets.Where(bucket => !transaction.HasCreated(bucket)).ToList() : [];
         var isContended = arbiter.MustYield(scope.Guards, batch.WantedGuards);
         var isClosed = exclusive.Count == 0 || exclusive.TrueForAll(closer.Closed.Contains);
