@@ -9,7 +9,8 @@ namespace BleepStore.Cluster;
 /// </summary>
 internal static class ClusterAssessment
 {
-    // These health checks describe the whole pool, so every node fails them together. The status lists the pool's problems once instead.
+    // These health checks cover the disk pool that all nodes share, so they fail on every node at once. The status lists each pool problem
+    // once instead of once per node.
     private static readonly string[] PoolChecks = ["disks:", "lost_blobs:"];
 
     /// <summary>Adds the problems, warnings and safe-to-stop flags to a status.</summary>

@@ -151,7 +151,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Derives the root key, which encrypts stored secrets and data keys, from the cluster secret. Used when no root key is configured.
+    /// Derives a root key from the cluster secret, for use when none is configured. The root key encrypts stored secrets and data keys.
     /// Returns 64 hex digits.
     /// </summary>
     public static string DeriveRootKey(string secret)
@@ -337,8 +337,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)
         => await _membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
 
-    // Waits until the node is a member. It could serve requests earlier through the other nodes' etcd members, but the cluster would not
-    // track its replicas.
+    // Waits until this node has been added to the cluster. Even before that, the node could serve requests by using etcd on the other
+    // nodes, but the cluster would not track the replicas stored on this node.
     private async Task<ClusterNode> WaitUntilAddedAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         try
@@ -376,7 +376,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             _detector.ExpectedNodes = [.. members.Select(member => member.Peer).Where(peer => peer.Id.Length == 0 && peer.EtcdPeer != _settings.Self.EtcdPeer)];
             foreach (var learner in otherMembers.Where(member => member is { HasStarted: true, IsLearner: true }))
             {
-                // A voter must have a full metadata replica, because a compacted log is not enough to rebuild the metadata.
+                // Promote a learner only once it has a full metadata replica. After compaction, the log alone cannot rebuild the metadata.
                 if (await _peerReplicas.FindAsync(learner.Peer, cancellationToken) is { Synced: > 0 })
                 {
                     await _membership.TryPromoteAsync(learner, cancellationToken);

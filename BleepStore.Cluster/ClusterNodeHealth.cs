@@ -30,7 +30,7 @@ public sealed record ClusterReplicaHealth
     /// <summary>True while the node is looking for absent shards, or has <see cref="Missing"/> or <see cref="Corrupt"/> shards.</summary>
     public bool IsRepairing { get; init; }
 
-    /// <summary>The number of under-replicated blobs whose missing shard could be placed on the node.</summary>
+    /// <summary>The number of under-replicated blobs for which this node could store the missing shard.</summary>
     public long Missing { get; init; }
 
     /// <summary>The number of shards on the node's disks that were found corrupt or absent and await repair.</summary>

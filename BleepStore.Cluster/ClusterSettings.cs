@@ -59,7 +59,10 @@ public sealed record ClusterSettings
     /// <summary>The secret shared by all nodes.</summary>
     public required string Secret { get; init; }
 
-    /// <summary>The secret that <see cref="Secret"/> replaced, or null. It decrypts stored secrets but does not authenticate nodes.</summary>
+    /// <summary>
+    /// The previous value of <see cref="Secret"/>, or null. It is used only to decrypt what was encrypted before the secret changed.
+    /// It does not authenticate nodes.
+    /// </summary>
     internal string? PreviousSecret { get; init; }
 
     /// <summary>True to serve reads from the local replica, which may be stale, unless a request asks for strong consistency.</summary>

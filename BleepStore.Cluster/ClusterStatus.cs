@@ -40,8 +40,8 @@ public sealed record ClusterStatus(string NodeId, string? LeaderId, ulong Term, 
     public ImmutableArray<string> Problems { get; init; } = [];
 
     /// <summary>
-    /// The number of blobs (the data of an object or of one of its parts) that have fewer intact, reachable shards than they should. Null if a
-    /// cloud provider stores the object data.
+    /// The number of blobs that have too few intact, reachable shards for full redundancy. A blob is the data of an object or part. A shard
+    /// is a replica or an erasure-coded piece of a blob. Null if a cloud provider stores the object data.
     /// </summary>
     public long? UnderReplicatedBlobs { get; init; }
 

@@ -127,9 +127,9 @@ internal static unsafe partial class ChecksumVfs
             new Span<byte>(buffer + WalSaltOffset, sizeof(ulong)).Clear();
         }
 
-        // Skip verification for a partial page or a failed read. A short read is still verified, because it means that the file is
-        // truncated. In a new database, however, short reads are normal and are not verified: SQLite reads pages that it has not
-        // written yet.
+        // Verify only requests for a whole page, and skip failed reads. One failure is still verified: a short read (past the end of the
+        // file), which indicates a truncated file. Short reads in a new database are skipped, because SQLite reads pages there that it has
+        // not written yet.
         if (count != PageBytes || (code != raw.SQLITE_OK && (code != raw.SQLITE_IOERR_SHORT_READ || state->IsNew)))
         {
             return code;

@@ -35,8 +35,8 @@ internal static class PageChecksum
 
     /// <summary>
     /// Verifies the page in a WAL frame against the page number in the frame's header. SQLite's own frame checksum is not enough.
-    /// <see cref="Write"/> builds each trailer so that it leaves that checksum unchanged, so SQLite would accept a frame whose trailer
-    /// never reached the disk.
+    /// <see cref="Write"/> updates the trailer in a way that does not affect the frame checksum. SQLite would therefore accept a frame
+    /// whose new trailer never reached the disk.
     /// </summary>
     public static bool IsValidFrame(ReadOnlySpan<byte> frame) => IsValid(frame[^PageBytes..], BinaryPrimitives.ReadUInt32BigEndian(frame));
 
@@ -59,8 +59,8 @@ internal static class PageChecksum
 
     /// <summary>
     /// Recognizes the page that holds the "WAL needed" flag. BleepStore uses that flag to detect a database that was copied without its
-    /// WAL. The flag is stored in the metadata's <c>journal</c> table. Its page is a table leaf whose only cell is the row (1, 0) or
-    /// (1, 1).
+    /// WAL. The flag is the only row of the <c>journal</c> table in the metadata database. The pattern below matches a SQLite table leaf
+    /// page that holds only the row (1, 0) or (1, 1).
     /// </summary>
     public static bool IsWalFlagPage(ReadOnlySpan<byte> page)
         => page[..ContentBytes] is [0x0D, 0, 0, 0, 1, 0x0F, 0xEB, .., 3, 1, 3, 0, 8 or 9];

@@ -29,7 +29,8 @@ public static class EventSinks
 /// <summary>Describes a kind of event sink.</summary>
 /// <param name="Name">The name used in the configuration, such as <c>redis</c>.</param>
 /// <param name="Settings">
-/// The supported settings. The first is the broker address, which a connection string such as <c>ConnectionStrings__redis</c> can also set.
+/// The supported settings. The first is the broker address. It can also be set by a connection string, such as
+/// <c>ConnectionStrings__redis</c>.
 /// </param>
 /// <param name="Create">Creates a sink without connecting.</param>
 public sealed record SinkKind(string Name, ImmutableArray<SinkSetting> Settings, Func<SinkSettings, IEventSink> Create)

@@ -17,7 +17,10 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     private ImmutableArray<ClusterPeer> _peers = [];
     private EtcdMembership? _others;
 
-    /// <summary>True while the node's member is being removed and added again. A file records this, so that the node can finish after a crash.</summary>
+    /// <summary>
+    /// True while this node's etcd member is being removed and added again. A marker file lets the node finish the replacement after a
+    /// crash.
+    /// </summary>
     public bool IsReplacing => File.Exists(_replacementMarker);
 
     /// <summary>Called before the node removes its own member.</summary>
@@ -128,8 +131,8 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     private static string SelfRemovalMarkerOf(ClusterSettings settings) => Path.Join(settings.Directory, "removed-self");
 
     /// <summary>
-    /// Allows bootstrap only if every node is reachable and new. Otherwise, a wiped node could start an empty cluster under its old identity and
-    /// cause data loss.
+    /// Throws unless every peer is reachable and new. Without this check, a wiped node could bootstrap an empty cluster under its old
+    /// identity and cause data loss.
     /// </summary>
     private async Task RequireAllNewAsync(CancellationToken cancellationToken)
     {

@@ -44,7 +44,7 @@ internal sealed class EtcdProcess : IDisposable
         _crashes = new EtcdCrashes(time);
         _generation.OnRollback = Kill;
 
-        // With --pdeathsig, Linux kills etcd when the thread that started it exits, so that thread must outlive etcd.
+        // Start etcd from a dedicated, long-lived thread. With --pdeathsig, Linux kills etcd as soon as the starting thread exits.
         _thread = new Thread(Run) { IsBackground = true, Name = Program };
         _thread.Start();
     }

@@ -118,13 +118,13 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
         }
         else if (_rejoining.TryGetValue(sender, out var announcedAt) && time.GetElapsedTime(announcedAt) > ResponseTimeout)
         {
-            // The sender has finished rejoining. Waiting for the timeout ensures that this is not a delayed greeting from before the
-            // sender's announcement.
+            // A normal greeting means that the sender has finished rejoining. The time check rules out a delayed greeting that was sent
+            // before the sender announced its rejoin.
             _rejoining.TryRemove(sender, out _);
         }
 
-        // If the store IDs differ, only the node in the smaller cluster stops. Otherwise, a leftover node of an old cluster could shut down
-        // a new cluster that reuses the old addresses.
+        // If the store IDs differ, only the node in the smaller cluster stops. This keeps a leftover node of an old cluster from shutting
+        // down a new cluster that reuses the old addresses.
         if (storeId != None && FindStoreId() is { } ownId && ownId != storeId
             && int.TryParse(size, CultureInfo.InvariantCulture, out var nodes) && nodes > PeerRegistry.GetMembers(settings).Length + 1)
         {

@@ -145,7 +145,7 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
 
         if (_links.FirstOrDefault(link => link.Peer.Id == node) is { } known)
         {
-            // A poll that is already in progress may have been rejected before the peer was ready.
+            // The first call might just join a poll that began before the peer was ready. Poll again if the peer is still offline.
             await known.PollAsync();
             await (known.IsOnline ? Task.CompletedTask : known.PollAsync());
         }

@@ -13,7 +13,8 @@ namespace BleepStore.Cluster.Disks;
 /// <summary>Polls one peer for its disks and decides whether the peer is online.</summary>
 internal sealed partial class PeerLink : IAsyncDisposable
 {
-    // The time that the peer takes to respond is counted in timer ticks instead of elapsed time, so that a pause of this process is not blamed on the peer.
+    // The wait for a response is measured in timer ticks, not elapsed time. No ticks occur while this process is paused, so a local pause
+    // does not make the peer appear unresponsive.
     private const int TicksPerPoll = 3;
     private const int SilentTicks = 8;
     private const string Silent = "is not responding";
@@ -62,8 +63,8 @@ internal sealed partial class PeerLink : IAsyncDisposable
     public bool IsStarting => _problem == Starting;
 
     /// <summary>
-    /// Returns the connections to the peer. An offline peer may have just restarted, so this method polls it once. The poll is skipped if
-    /// the peer went offline because it stopped responding to polls.
+    /// Returns the connections to the peer. If the peer is offline, this method first polls it once, in case it has just restarted. A peer
+    /// that is marked as not responding does not get this extra poll.
     /// </summary>
     /// <exception cref="StorageUnavailableException">The peer is offline.</exception>
     public async ValueTask<PeerConnection> ConnectAsync(CancellationToken cancellationToken)

@@ -6,8 +6,9 @@ namespace BleepStore.Cluster.Disks;
 
 /// <summary>
 /// Finds the shards that a local disk lost while it was offline. The repair queue has no record of such shards. The search reads the
-/// metadata of all blobs, so it runs only if there is evidence of a loss. One kind of evidence is a <see cref="DiskGeneration"/> that is
-/// lower than the recorded one. The other is a missing shard in a small sample of blobs.
+/// metadata of all blobs, so it runs only if there is evidence of a loss. One kind of evidence is a disk whose generation is lower than the
+/// value recorded in the metadata. The generation (<see cref="DiskGeneration"/>) is an on-disk counter that increases while the disk
+/// receives shards. The other kind of evidence is a missing shard in a small sample of blobs.
 /// </summary>
 /// <param name="node">The ID of this node.</param>
 internal sealed partial class ShardInventory(string node, PoolObjectStorage pool)
@@ -51,8 +52,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
             }
             else if (await LacksShardAsync(disk, sample, cancellationToken))
             {
-                // Record a higher generation, so that the search starts again after a crash. The sample alone would not trigger it again,
-                // because repair may restore the sampled shards before the search has finished.
+                // Record a generation higher than the disk's own, so that the generation check above restarts the search after a crash.
+                // Sampling might not restart it, because the sampled shards may have been repaired by then.
                 recorded[disk.Id] = found[disk.Id] + 1;
                 await _catalog.RecordGenerationsAsync(node, recorded, cancellationToken);
                 Log.Searching(pool.Context.Logger, disk.Status.Path, "the disk has lost shards");
@@ -66,8 +67,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
     }
 
     /// <summary>
-    /// Records the generations of all nodes' disks. Every node also records its peers' disks, because a node can receive shards while it is
-    /// unable to commit metadata itself.
+    /// Records the generations of all nodes' disks in the metadata. The peers' disks are included because a peer can receive shards while
+    /// it is unable to commit metadata, and so cannot record its own generations.
     /// </summary>
     public async Task RecordGenerationsAsync(CancellationToken cancellationToken)
     {
@@ -79,7 +80,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
         }
     }
 
-    // Blobs of the local backend are skipped. The pool finds their replicas when it converts these blobs.
+    // Skips blobs that were written by the "local" storage backend. The pool locates their replicas when it converts them to pool blobs.
     private static IEnumerable<(DiskId Disk, Shard Shard)> ListConfirmedShards(StoredBlob blob)
     {
         var placement = blob.Backend == Placement.BackendName ? Placement.Parse(blob.Id, blob.Locator) : new Placement(1, []);
@@ -103,7 +104,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
                 // A truncated shard is lost too.
             }
 
-            // The blob may have been moved or deleted since it was listed.
+            // RecordAsync returns false if the blob was moved or deleted after it was listed. In that case, the absent shard is not a loss.
             if (await pool.Damage.RecordAsync(disk.Id, shard, cancellationToken))
             {
                 return true;

@@ -3,8 +3,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Evaluates the conditions of commits from the cluster log, and buffers the accepted ones before they are written to this node's metadata
-/// replica file. Repeated changes to a row are coalesced. The buffer is flushed early when a reader needs the file to catch up.
+/// Buffers commits from the cluster log until they are written to this node's metadata replica file. A commit is accepted only if its
+/// conditions (expected row values) hold. Repeated changes to a row are coalesced. The buffer is flushed early when a reader needs the file
+/// to catch up.
 /// </summary>
 internal sealed class CommitBuffer
 {
@@ -74,7 +75,7 @@ internal sealed class CommitBuffer
 
         if (others is not null)
         {
-            // Any change missing from the buffer had already been written to the file.
+            // The file is up to date for these keys, because a change leaves the buffer only after it has been written to the file.
             var rows = await file.ReadAsync(others.Count == keys.Count ? keys : [.. others.Select(i => keys[i])], withCompanions: false, cancellationToken);
             for (var i = 0; i < rows.Count; i++)
             {

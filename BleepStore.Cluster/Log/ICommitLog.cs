@@ -43,9 +43,9 @@ internal interface ICommitLog : IDisposable
     ValueTask<long?> TryStartEpochAsync(long expected, NewEntry entry, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Appends an entry, regardless of concurrent entries, and returns its position. Returns null without appending if the log has a
-    /// different epoch or ends before <paramref name="known"/>. That happens if the log was wiped, replaced, restored from a backup,
-    /// migrated or recovered.
+    /// Appends an entry, regardless of concurrent entries, and returns its position. Returns null without appending if the log's epoch
+    /// differs from the entry's, or if the log ends before the <paramref name="known"/> position. That happens if the log was wiped,
+    /// replaced, restored from a backup, migrated or recovered.
     /// </summary>
     /// <param name="known">The position of an entry that the caller has seen.</param>
     ValueTask<long?> TryAppendAsync(long known, NewEntry entry, CancellationToken cancellationToken);

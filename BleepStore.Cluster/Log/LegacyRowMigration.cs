@@ -8,7 +8,7 @@ namespace BleepStore.Cluster.Log;
 
 /// <summary>
 /// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies
-/// them from etcd. The old head row, which holds the store's format, is replaced with a row whose format no release accepts. This makes any
+/// them from etcd. The migration also sets the format number in the old head row to a value that no release accepts, which makes any
 /// remaining older servers exit.
 /// </summary>
 internal sealed class LegacyRowMigration(EtcdFailoverClient members, string prefix)
@@ -36,8 +36,8 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
 
         if (SharedHead.Decode(former.Value.Span).Format != LegacyFormat)
         {
-            // Servers that use a newer format would not notice a replaced head row, because their commits are not conditional on it. They
-            // would keep writing.
+            // Only the legacy format can be migrated. Servers that use a newer format do not check the head row when they commit, so
+            // replacing that row would not stop them from writing.
             throw new RowStoreException(RowStoreFault.Rejected, $"The etcd prefix {prefix} holds metadata that does not belong to a cluster log. Set a different cluster.etcd.prefix.");
         }
 

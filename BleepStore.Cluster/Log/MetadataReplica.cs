@@ -165,8 +165,8 @@ internal sealed class MetadataReplica : IAsyncDisposable
             }
             catch (RowStoreException e)
             {
-                // Normally, failing requests reveal that the commit log is unavailable. A starting server gets no requests, so report the
-                // error here.
+                // On a running server, clients get errors when the commit log is unavailable. A server that is still starting handles no
+                // requests, so log the error here to make it visible.
                 View.Error = e.Message;
                 if (View.File is null && _time.GetElapsedTime(_lastLoggedAt) > StartupLogInterval)
                 {

@@ -111,8 +111,8 @@ internal sealed class ReplicaFile : IRowReader
                 return null;
             }
 
-            // Verify the file before adding checksums, which would otherwise hide existing corruption. The table and its index each hold
-            // every key, so the check finds corrupt keys by comparing them.
+            // Verify the file before adding checksums, which would otherwise hide existing corruption. Every key is stored in both the
+            // table and its index, so the integrity check finds a corrupt key by comparing the two copies.
             database.Verify("PRAGMA integrity_check(1)");
             database.Execute(string.Create(CultureInfo.InvariantCulture, $"PRAGMA user_version = {Format}"));
         }
@@ -124,9 +124,9 @@ internal sealed class ReplicaFile : IRowReader
     public static bool IsMarkedCorrupt(string path) => File.Exists(path + CorruptSuffix);
 
     /// <summary>
-    /// Returns true if applying the WAL would move a closed file back to an older commit. SQLite ignores the WAL from the first corrupt
-    /// frame on. If the ignored frames were already checkpointed, the earlier frames would replace some of the file's pages with outdated
-    /// ones.
+    /// Returns true if applying the WAL would move a closed file back to an older commit. SQLite applies only the WAL frames that precede
+    /// the first corrupt frame. If later frames were already checkpointed into the file, applying only the earlier frames would overwrite
+    /// newer pages with outdated ones.
     /// </summary>
     public static bool HasTruncatedWal(string path)
     {

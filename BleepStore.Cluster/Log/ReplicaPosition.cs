@@ -20,8 +20,8 @@ internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemor
     public long Epoch { get; init; }
 
     /// <summary>
-    /// The entry's checksum, or 0 if the entry has no epoch. Older releases wrote entries without an epoch. Such entries are identified by
-    /// <see cref="Head"/> instead, which those releases changed with every commit.
+    /// The entry's checksum, or 0 if the entry has no epoch. Only older releases wrote entries without an epoch. Those releases changed
+    /// <see cref="Head"/> with every commit, so the head identifies such an entry in place of the checksum.
     /// </summary>
     public uint Checksum { get; init; }
 

@@ -3,8 +3,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Reads this node's metadata replica, including commits that are buffered in memory but not yet written to the replica file. A read that
-/// needs a commit that has not arrived waits briefly for it.
+/// Reads this node's metadata replica, including commits that are buffered in memory but not yet written to the replica file. If a read
+/// needs a commit that has not arrived yet, the read waits briefly.
 /// </summary>
 /// <param name="onStalled">Called when a read times out and no commit arrived during the wait.</param>
 internal sealed class ReplicaView(TimeProvider time, Action onStalled)

@@ -17,7 +17,8 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     private const string LogChangedMessage = "The cluster log does not continue this node's metadata; etcd was recreated or restored from a backup. See bleepstore cluster recover.";
 
-    // A wait that times out triggers a reconnect to the log, so the next attempt is likely to succeed.
+    // The number of times to wait for a commit's outcome. A timeout triggers a reconnect to the log, so the next attempt is likely to
+    // succeed.
     private const int OutcomeAttempts = 3;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -52,8 +53,8 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     /// <remarks>
-    /// A read costs a round of Raft messages regardless of its size, so a second concurrent request would only halve the size of each
-    /// batch.
+    /// Reads are batched, and each batch costs one round of Raft messages regardless of its size. Sending two batches at once would only
+    /// split the same reads across two rounds.
     /// </remarks>
     public int ConcurrentReads => 1;
 

@@ -38,9 +38,9 @@ internal static class RowRecord
     private const int Checksum = 9;
     private const int ChecksumFieldBytes = 2 + sizeof(uint);
 
-    // The first byte of every record that has an epoch (the random ID of the log, which older releases did not write). Older releases read
-    // this byte as an unsupported format version and stop following the log. Without this byte, they would ignore the conditions and apply
-    // commits that every other replica skips.
+    // The first byte of every record that has an epoch (the random ID of the log). Releases that predate epochs read this byte as an
+    // unsupported format version and stop following the log. That is intended: those releases do not evaluate a commit's conditions, so
+    // they would apply commits that every other replica skips.
     private const byte EpochFormat = 2;
 
     /// <summary>Encodes a page of snapshot rows.</summary>

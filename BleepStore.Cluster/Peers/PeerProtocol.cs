@@ -5,7 +5,9 @@ namespace BleepStore.Cluster.Peers;
 /// <summary>The paths, headers and text formats of the HTTP API that nodes use to exchange their state and metadata snapshots. <see cref="DiskProtocol"/> covers shards.</summary>
 internal static class PeerProtocol
 {
-    /// <summary>Returns the node's identity. The body is <see cref="IsNew"/> if it has never belonged to a cluster.</summary>
+    /// <summary>
+    /// Returns the node's identity. The response body is <see cref="IsNew"/> if the node has never belonged to a cluster.
+    /// </summary>
     public const string State = "/state";
 
     /// <summary>Returns the node's <see cref="ClusterNodeHealth"/> as JSON.</summary>

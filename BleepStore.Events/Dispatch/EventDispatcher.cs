@@ -12,8 +12,8 @@ namespace BleepStore.Events.Dispatch;
 public sealed record DispatchContext(IMetadataStore Metadata, EventFormatter Formatter, DispatchSettings Settings, IDispatchObserver Observer, TimeProvider Time);
 
 /// <summary>
-/// Delivers the events in the outbox (the queue of undelivered events) to each target independently. An unavailable broker does not
-/// affect other targets. It starts to affect S3 requests only when its backlog is full.
+/// Delivers the events in the outbox (the queue of undelivered events) to each target independently. An unavailable target does not affect
+/// other targets, and affects S3 requests only once its backlog is full.
 /// </summary>
 public sealed class EventDispatcher : IAsyncDisposable
 {

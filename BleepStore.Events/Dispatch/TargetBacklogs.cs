@@ -71,9 +71,9 @@ internal sealed class TargetBacklogs(IMetadataStore metadata, ImmutableArray<str
         return [];
     }
 
-    // Returns a lower bound of the target's backlog, so that a stale count never blocks a write or evicts an event. The page counts may
-    // include events that have since been delivered. It is unknown which targets those events belonged to, so assume that all of them
-    // belonged to this target and subtract them.
+    // Returns a lower bound of the target's backlog, so that a stale count never blocks a write or evicts an event. The per-page counts may
+    // include events that were delivered after being counted (_counted - _total). The targets of those events are unknown, so subtract all
+    // of them from this target's count.
     private long PendingOf(int target) => targets.Length == 1 ? _total : _counts[target] - Math.Max(0, _counted - _total);
 
     private async Task CountNewEventsAsync(CancellationToken cancellationToken)

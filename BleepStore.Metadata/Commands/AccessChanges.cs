@@ -4,9 +4,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Changes several parts of a user's or group's access in one transaction. No request can therefore see a new allow policy without the deny
-/// policy that limits it. Fails with <see cref="IdentityStatus.PartMissing"/> if a policy to attach or a group to join does not exist. IAM
-/// quotas do not apply.
+/// Changes several parts of a user's or group's access in one transaction. If an allow policy and a deny policy are attached together, no
+/// request sees only the allow policy. Fails with <see cref="IdentityStatus.PartMissing"/> if a policy to attach or a group to join does
+/// not exist. IAM quotas do not apply.
 /// </summary>
 public sealed record ChangeAccess : IdentityChange
 {

@@ -23,9 +23,9 @@ public enum ExpirationKind
 public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0)
 {
     /// <summary>
-    /// The key's newest version, which matched a rule that deletes all versions of the key. Null for any other kind of rule. The expiration
-    /// is skipped if this trigger version has since been replaced or retagged. The trigger version itself is removed last, with
-    /// <see cref="ExpirationKind.Marker"/>, and only if no other version is left.
+    /// For a rule that deletes all versions of a key, the version that matched the rule. This trigger is the key's newest version. Null for
+    /// any other kind of rule. The expiration is skipped if the trigger has since been replaced or retagged. The trigger itself is removed
+    /// last, and only if no other version is left. Its own expiration has the kind <see cref="ExpirationKind.Marker"/>.
     /// </summary>
     public ObjectRecord? Trigger { get; init; }
 }
@@ -112,8 +112,8 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
             if (isNewest)
             {
-                // Remove the newest version only if it is the last one left. Otherwise, an older version that could not be removed, such as
-                // a locked version, would become current.
+                // Remove the newest version only if no other version is left. An older version may remain, for example because it is
+                // locked, and removing the newest version would make that older version current.
                 var isAlone = transaction.CountNewerVersions(BucketId, key, order: 0, limit: 2) == (current is null ? 1 : 0);
                 return isAlone ? Remove(transaction, newest, current) : new WriteOutcome(WriteStatus.PreconditionFailed);
             }

@@ -40,8 +40,8 @@ internal static class ImportSteps
     }
 
     /// <summary>
-    /// Returns <paramref name="segments"/>, with updated blob locations. If <paramref name="others"/> has a more recent disk pool location
-    /// for a blob, that location is used. The shards at the earlier location may have been deleted.
+    /// Returns <paramref name="segments"/> with updated blob locations. If <paramref name="others"/> has a newer disk pool location for a
+    /// blob, the newer location is used, because the data at the older location may have been deleted.
     /// </summary>
     public static ImmutableArray<Segment> KeepLocations(ImmutableArray<Segment> segments, ImmutableArray<Segment> others)
         => [.. segments.Select(segment => others.FirstOrDefault(other => other.BlobId == segment.BlobId) is { Backend: PoolRows.Backend } kept
@@ -50,8 +50,9 @@ internal static class ImportSteps
                 : segment)];
 
     /// <summary>
-    /// Queues imported pool blobs for repair. Normally, a blob is queued only if its epoch (see <see cref="PoolRows"/>) differs from the
-    /// pool's current epoch. An imported blob's epoch comes from another database, so it could match the current epoch by chance.
+    /// Queues every imported disk pool blob for repair. Normally, a blob is queued only if its epoch differs from the pool's. The epoch is
+    /// a counter of pool changes (see <see cref="PoolRows"/>). An imported blob's epoch comes from another database and could match by
+    /// chance, so it cannot be relied on.
     /// </summary>
     public static void QueueImportedBlobs(this IMetadataTransaction transaction, ImmutableArray<Segment> segments)
     {
