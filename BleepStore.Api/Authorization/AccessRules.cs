@@ -8,9 +8,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// Evaluates access for all callers. An explicit deny always wins. Same-account access needs an allow from either the identity or the resource;
-/// cross-account access needs both. The default is deny. See
-/// https://docs.aws.amazon.com/AmazonS3/latest/userguide/how-s3-evaluates-access-control.html
+/// Evaluates access for all callers. An explicit deny always wins. Same-account access must be allowed by either the caller's identity
+/// policies or the resource's policy. Cross-account access must be allowed by both the caller's account and the resource's policy or ACL.
+/// The default is deny. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/how-s3-evaluates-access-control.html
 /// </summary>
 internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion region, TimeProvider time)
 {
@@ -44,9 +44,9 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             : Decide(request, access, identityDecision, bucketDecision);
     }
 
-    // Returns true if the bucket policy grants access to the session's own ARN. Session policies limit the permissions that are granted to
-    // the underlying role or user, but not those that are granted directly to the session. A session from GetSessionToken (SessionKind.Own)
-    // has the same ARN as its user, so this method returns false for such a session.
+    // Returns true if the bucket policy grants access to the session's own ARN. Session policies do not limit such a grant. They limit only
+    // the permissions of the underlying role or user. A session from GetSessionToken (SessionKind.Own) has no ARN of its own, so the result
+    // for such a session is always false.
     private static bool IsGrantedToSession(Caller caller, BucketAccess access, PolicyRequest policyRequest)
         => caller is Caller.Account { Session.Kind: not SessionKind.Own }
             && access.Policy is { } policy
@@ -110,7 +110,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             return bucket.OwnerId;
         }
 
-        // Actions that ACLs cannot grant are available to both the bucket owner and the object owner.
+        // Some actions have no corresponding ACL permission. For those actions, the bucket owner also counts as an owner of the object.
         return request.Requirement.Permission is null && BelongsToAccount(request.Caller, bucket.OwnerId) ? bucket.OwnerId : record.Acl.OwnerId;
     }
 

@@ -98,10 +98,9 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         => rules.IsAllowedAsync(new AuthorizationRequest(request, definition, requirement, bucket, Object: null), cancellationToken);
 
     /// <summary>
-    /// Determines whose existing objects the caller may overwrite or delete. If the caller is limited to objects that its own account owns,
-    /// returns the ID of that account. Otherwise, returns null. The limit applies when the caller's write access comes only from a WRITE
-    /// grant in the bucket ACL. Such a grant does not cover objects that other accounts own. See
-    /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
+    /// Returns the caller's account ID if the caller may overwrite or delete only objects that this account owns. Returns null if there is
+    /// no such limit. The limit applies when the caller's write access comes only from a WRITE grant in the bucket ACL, because that grant
+    /// does not cover other accounts' objects. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
     /// </summary>
     public ValueTask<string?> FindRequiredOwnerAsync(
         VerifiedRequest request, S3OperationDefinition definition, AccessRequirement requirement, BucketRecord bucket, CancellationToken cancellationToken)

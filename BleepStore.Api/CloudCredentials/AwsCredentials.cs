@@ -38,7 +38,10 @@ internal sealed class AwsCredentials
     /// <summary>The region from the configuration, the environment or the profile.</summary>
     public string? Region { get; }
 
-    /// <summary>Returns fixed credentials, or null if either key is missing. Trims the line break that a key read from a file often has.</summary>
+    /// <summary>
+    /// Returns fixed credentials, or null if either key is missing. Trims the values, because a key from a file often ends with a line
+    /// break.
+    /// </summary>
     public static AWSCredentials? FromKeys(string? accessKey, string? secretKey, string? sessionToken)
         => accessKey is null || secretKey is null ? null
             : sessionToken is null ? new BasicAWSCredentials(accessKey.Trim(), secretKey.Trim())
@@ -75,7 +78,7 @@ internal sealed class AwsCredentials
             ? throw new InvalidOperationException("AWS_EC2_METADATA_DISABLED is true.")
             : new InstanceProfileAWSCredentials();
 
-    // An incomplete profile is an error. Skipping it could select a more privileged identity.
+    // An incomplete profile is an error. If the profile were skipped, the next provider could supply a more privileged identity.
     private Renewing? FindProfile() => _profile switch
     {
         { CanCreateAWSCredentials: true } or { Options.RoleArn: not null } or { Options.SsoRoleName: not null }
@@ -105,8 +108,8 @@ internal sealed class AwsCredentials
         private readonly CredentialSource<ImmutableCredentials> _source;
         private AWSCredentials? _provider;
 
-        // The constructor of the instance role provider sends blocking requests. Call the constructor through Task.Run so that the timeout
-        // still applies.
+        // The constructor of the instance role provider sends blocking requests. The provider is therefore created through Task.Run, so
+        // that the timeout of CredentialSource also applies to those requests.
         public Renewing(string origin, Func<AWSCredentials> create) => _source = new CredentialSource<ImmutableCredentials>(
             $"AWS credentials for {origin}",
             async token => await (_provider ??= await Task.Run(create, token)).GetCredentialsAsync(),

@@ -22,7 +22,10 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
     public ValueTask<ImmutableArray<CredentialRecord>> ListAsync(string? after, int limit, CancellationToken cancellationToken)
         => metadata.ListCredentialsAsync(after, limit, cancellationToken);
 
-    /// <summary>Creates an access key. Also creates an account if the request specifies none. This is the only time the secret is returned.</summary>
+    /// <summary>
+    /// Creates an access key. If the request does not specify an account, also creates a new account. The secret is returned only by
+    /// this call.
+    /// </summary>
     public async ValueTask<(CredentialRecord? Created, string Secret, string? Conflict)> CreateAsync(
         NewCredential request, CancellationToken cancellationToken)
     {

@@ -27,7 +27,9 @@ internal abstract record Caller
     /// <param name="IsRoot">True for the server's configured root credentials.</param>
     public sealed record Account(string AccountId, string DisplayName, string AccessKey, bool IsRoot) : Caller
     {
-        /// <summary>True if the caller has full access to its account; false if it needs policies to grant permissions.</summary>
+        /// <summary>
+        /// True if the caller has full access to its account. False if the caller has only the permissions that policies grant.
+        /// </summary>
         public bool HasFullAccountAccess { get; init; } = true;
 
         /// <summary>The 12-digit account number used in ARNs.</summary>
@@ -72,8 +74,8 @@ internal abstract record Caller
         public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
         /// <summary>
-        /// Returns true if the caller signed with an expiring key of the given user or account root. Such a caller must not create or edit
-        /// that identity's keys. Otherwise, it could give itself access that outlasts its own key.
+        /// Returns true if the caller signed with a key that has an expiration and belongs to the given user or account root. Such a caller
+        /// must not create or edit that identity's keys, because the caller could then keep its access after its own key expires.
         /// </summary>
         /// <param name="user">A user in the caller's account, or null for the account root.</param>
         public bool IsExpiringKeyOf(string? user) => IsExpiringKey && string.Equals(User, user, StringComparison.OrdinalIgnoreCase);

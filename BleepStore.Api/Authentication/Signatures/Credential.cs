@@ -38,7 +38,10 @@ internal sealed record Credential(string AccessKey, string Secret, string Accoun
     /// <summary>The session, or null for a long-term key.</summary>
     public CallerSession? Session { get; init; }
 
-    /// <summary>This key, or the long-term key that requested this session. Null for web identity sessions.</summary>
+    /// <summary>
+    /// The long-term key behind this credential. For temporary credentials, this is the key that created the session. Null for web identity
+    /// sessions.
+    /// </summary>
     public SourceKey? SourceKey { get; init; }
 
     /// <summary>

@@ -24,18 +24,18 @@ internal readonly record struct PayloadDeclaration
         "torrent", "uploads",
     ]);
 
-    /// <summary>The last line of the canonical request, as sent.</summary>
+    /// <summary>The value of <c>x-amz-content-sha256</c>. SigV4 uses it unchanged as the last line of the canonical request.</summary>
     public required string Text { get; init; }
 
     /// <summary>
-    /// Returns true if the header may be omitted from the signed header list. Only <c>x-amz-content-sha256</c> may be omitted, because its
-    /// value is already in the canonical request. However, even that header must be listed if its value is <c>STREAMING-*</c>.
+    /// Returns true if the header may be omitted from the signed header list. This is true only for an <c>x-amz-content-sha256</c> header
+    /// whose value is not <c>STREAMING-*</c>. The signature still covers the value, because the value is part of the canonical request.
     /// </summary>
     public static bool NeedsNoSignature(KeyValuePair<string, StringValues> header)
         => header.Key.Equals(HeaderName, StringComparison.OrdinalIgnoreCase)
             && header.Value.ToString() is not (StreamingSigned or StreamingSignedTrailer or StreamingUnsignedTrailer);
 
-    /// <summary>Reads the value for a SigV4 header-signed request, where it is required.</summary>
+    /// <summary>Reads the value for a request that has a SigV4 Authorization header. Such a request must send the value.</summary>
     /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is missing or not allowed.</exception>
     public static PayloadDeclaration ForSignedHeader(IncomingRequest request)
         => Validate(request, Find(request, isPresigned: false)

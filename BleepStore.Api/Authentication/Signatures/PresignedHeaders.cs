@@ -19,8 +19,8 @@ internal static class PresignedHeaders
         "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since", "Range",
     ], StringComparer.OrdinalIgnoreCase);
 
-    // These headers are promoted only if they are listed as signed, as in S3. When presigning, SDKs add the checksum of an
-    // empty body to the query, and that checksum would not match the uploaded body.
+    // As in S3, checksum parameters are promoted only if X-Amz-SignedHeaders lists them. When an SDK presigns a URL, it adds the checksum
+    // of an empty body to the query. If that checksum were promoted, it would not match the uploaded body.
     private static readonly FrozenSet<string> SignedOnlyHeaders = FrozenSet.ToFrozenSet(
         [.. ChecksumAlgorithms.HeaderNames, "x-amz-sdk-checksum-algorithm"], StringComparer.OrdinalIgnoreCase);
 
@@ -50,9 +50,9 @@ internal static class PresignedHeaders
         HashSet<string>? added = null;
         foreach (var parameter in query.Parameters)
         {
-            // If a header and a query parameter have the same name, the header wins only if it is signed, because an unsigned header must
-            // not override a signed parameter. The exception is an unsigned x-amz-* header: it is kept so that signature verification can
-            // reject it.
+            // A header and a query parameter can have the same name. A signed header takes precedence over the parameter. An unsigned
+            // header is replaced, because it must not override a signed parameter. However, an unsigned x-amz-* header is kept, so that
+            // signature verification can reject the request.
             var isSigned = IsListed(signed, parameter.Name);
             if (!(isSigned ? !ExcludedHeaders.Contains(parameter.Name) : IsHeader(parameter.Name) && !SignedOnlyHeaders.Contains(parameter.Name))
                 || (signed is null && parameter.Name == "Expires")

@@ -16,7 +16,7 @@ internal readonly record struct SignatureV2Claim(string AccessKey, string Signat
 /// <summary>Parses and verifies legacy Signature Version 2. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTAuthentication.html</summary>
 internal static class SignatureV2
 {
-    // The query parameters that the signature covers. An attacker could append any subresource that is missing from this list to a
+    // The query parameters that the signature covers. If a subresource were missing from this list, an attacker could append it to a
     // presigned URL without invalidating the signature. The list is therefore longer than the one that AWS publishes.
     private static readonly FrozenSet<string> SignedParameters = FrozenSet.ToFrozenSet(
     [

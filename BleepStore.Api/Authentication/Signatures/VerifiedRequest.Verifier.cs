@@ -132,7 +132,10 @@ internal sealed partial class VerifiedRequest
                 : throw new S3Exception(SignatureV4.Mismatch(credential.AccessKey, policy, form.Signature!));
         }
 
-        /// <summary>Derives a GET request for one object in a multi-object request, with the same caller.</summary>
+        /// <summary>
+        /// Creates a GET request with the same caller as an authenticated request. For example, a request that downloads many objects uses
+        /// this method once for each object.
+        /// </summary>
         /// <param name="request">The authenticated multi-object request.</param>
         public static VerifiedRequest ForObject(VerifiedRequest request, string? bucket, string? key, S3Query? query = null) => new(
             request.Incoming with { Method = HttpMethods.Get, Query = query ?? S3Query.Empty, Bucket = bucket, Key = key, Body = Stream.Null, ContentLength = 0 },
@@ -145,7 +148,8 @@ internal sealed partial class VerifiedRequest
         {
             SignedHeaderList.Check(request, claim.SignedHeaders.Span, claim.IsPresigned);
 
-            // Parse after the signed header check so that an unsigned x-amz-content-sha256 header is reported as unsigned, not invalid.
+            // The signed headers are checked before x-amz-content-sha256 is parsed. If that header fails both checks, the error therefore
+            // says that it is unsigned.
             var declared = payload ?? PayloadDeclaration.ForPresigned(request);
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = GetSigningKey(credential, claim.Credential);
@@ -163,8 +167,8 @@ internal sealed partial class VerifiedRequest
             SignatureV2.Check(request, claim, credential.Secret);
             var payload = PayloadDeclaration.ForV2OrAnonymous(request, claim.IsPresigned);
 
-            // Reject a SigV2 Authorization header only after verifying its signature. An invalid signature then gets the same error as in
-            // the AWS regions that still support SigV2.
+            // The configuration may disallow SigV2 Authorization headers. This check comes after signature verification, so that an invalid
+            // signature gets the same error as in the AWS regions that still support SigV2.
             if (!claim.IsPresigned && options.SignatureV2 != SignatureV2Mode.All)
             {
                 throw AuthMechanisms.NotSupported();
@@ -200,7 +204,7 @@ internal sealed partial class VerifiedRequest
             return new VerifiedRequest(request, Caller.Anonymous.Instance, payload.ToMode(), isPresigned: false);
         }
 
-        // The token must appear exactly once, in a header or the query, and only on a signed request.
+        // A session token is allowed only on a signed request. It may appear only once: in a header, or in the query of a presigned URL.
         private static string? FindSessionToken(IncomingRequest request, AuthMechanism mechanism)
         {
             string? token = null;

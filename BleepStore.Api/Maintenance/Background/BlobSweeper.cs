@@ -53,21 +53,21 @@ internal sealed partial class BlobSweeper(
         var due = history.Unswept.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value, now)).ToDictionary();
         if (time.GetUtcNow() - now.Earliest > MaxClockLead)
         {
-            // This server's clock is ahead. Cloud storage backends compute the age of unfinished uploads from that clock, so they could
-            // mistake recent uploads for old ones and remove them. Skip the pass until the clock is corrected.
+            // This server's clock is ahead. The code that removes old unfinished uploads from cloud storage computes their age from this
+            // clock, so it could remove recent uploads by mistake. Skip the pass until the clock is corrected.
             return 0;
         }
 
         var oldest = history.Running.Min();
         if (due.Count > 0 || _lastUploadCleanup is not { } last || last.OldestBoot != oldest || time.GetElapsedTime(last.Timestamp) >= AbandonedUploadInterval)
         {
-            // If a process was killed, its last requests may still be on their way to the cloud storage provider. This call also waits
-            // for them.
+            // If a process was killed, its last requests may still be on their way to the cloud storage provider. Besides removing
+            // unfinished uploads, this call waits for those requests.
             await storage.RemoveUnfinishedAsync(boot.Node, oldest, cancellationToken);
             _lastUploadCleanup = (oldest, time.GetTimestamp());
         }
 
-        // The listing of a pool fails at its end while a disk is offline, so do not start it.
+        // Do not list a disk pool while one of its disks is offline. The listing would read all the other disks and then fail.
         var isIncomplete = pool?.Status.Disks.Any(disk => disk.State is DiskState.Active or DiskState.Failed && !disk.Status.IsOnline) == true;
         return due.Count == 0 || isIncomplete ? 0 : await SweepBootsAsync(due, now, cancellationToken);
     }
@@ -76,7 +76,9 @@ internal sealed partial class BlobSweeper(
     {
         var (seen, deleted, quarantined) = (0, 0, 0);
 
-        // A surplus shard becomes an orphan if its blob is deleted. Its boot stays in quarantine, so that the next listing can delete that orphan.
+        // A disk pool can hold surplus shards, which are pieces of a blob that the blob's metadata does not list. Deleting the blob can
+        // leave such a shard behind as an orphan. The boot (server run) that wrote the blob is therefore treated as having orphans, so that
+        // a later pass checks its blobs again.
         var unlisted = due.Where(entry => entry.Value.QuarantinedAt is null).Select(entry => entry.Key).ToHashSet();
         var bootsWithOrphans = pool is null ? [] : await PoolListing.FindBootsWithSurplusAsync(pool.Context, unlisted, cancellationToken);
         await foreach (var orphans in _scanner.ScanAsync(IsDue, cancellationToken))

@@ -30,8 +30,8 @@ internal sealed partial class GarbageCollector(
     // for half a second. The deletions of one batch run concurrently and share their fsync calls.
     private const int RowsPerCommand = 48;
 
-    // If several servers share a store, one of them collects all garbage, and each batch takes several round trips.
-    // So that this server can keep up, batches grow to this size while there is a backlog.
+    // If several servers share a store, one of them collects all garbage, and each batch takes several round trips. Batches grow to this
+    // size while there is a backlog, so that the collecting server can keep up.
     private const int MaxSharedRowsPerCommand = 768;
 
     // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.
@@ -76,7 +76,7 @@ internal sealed partial class GarbageCollector(
                 Log.NotDeleted(logger, count, _failure);
             }
 
-            // Collecting a deleted bucket adds garbage rows for its uploads.
+            // When a deleted bucket is collected, its uploads become new garbage rows, so another batch is needed.
             return hasMore || entries.Exists(entry => entry.Kind == GarbageKind.Bucket);
         }
         finally

@@ -4,9 +4,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Chooses the garbage (deleted data that still occupies storage) to collect next. Entries that were waiting for a reader that has now
-/// finished come first, followed by new entries. An entry that cannot be collected is skipped and retried periodically, so a slow
-/// reader, a backup or a failing disk does not block other garbage. Not thread-safe.
+/// Chooses the garbage (deleted data that still occupies storage) to collect next. An entry has to wait while a reader uses its data. When
+/// the reader finishes, that entry is chosen before new entries. An entry that cannot be collected is skipped and retried periodically, so
+/// a slow reader, a backup or a failing disk does not block other garbage. Not thread-safe.
 /// </summary>
 internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider time)
 {

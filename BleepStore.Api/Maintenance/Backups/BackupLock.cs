@@ -12,8 +12,9 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// </summary>
 /// <remarks>
 /// Each process that wants the lock writes its own lock file and then checks for other lock files, so the target needs no conditional
-/// writes. The process deletes any stale lock file that it finds. If the owner of that file is still running, it detects the deletion
-/// in <see cref="EnsureHeldAsync"/>. A lock file starts out empty, so that a target on a full disk can still be locked and pruned.
+/// writes. The process deletes any stale lock file that it finds. If the process that wrote the stale file is still running, that process
+/// detects the deletion in <see cref="EnsureHeldAsync"/>. A new lock file is empty, so that it can be created on a full disk. A full target
+/// can therefore still be pruned.
 /// </remarks>
 internal sealed class BackupLock(BackupRepository repository, TimeProvider time) : IAsyncDisposable
 {

@@ -22,7 +22,10 @@ internal sealed class BackupRepository(IBackupTarget target)
     public IAsyncEnumerable<BackupFile> ListAsync(string folder, CancellationToken cancellationToken)
         => target.ListAsync(folder, cancellationToken).Where(file => BackupLayout.IsBackupFile(file.Name));
 
-    /// <summary>Assigns an unused target to a store. A lost or corrupt identity file is rebuilt from the manifests.</summary>
+    /// <summary>
+    /// Assigns an unused target to a store by writing the store's ID to the target's identity file. If that file is lost or corrupt, it is
+    /// rebuilt from the snapshot manifests.
+    /// </summary>
     /// <exception cref="BackupTargetException">The target belongs to another store or program.</exception>
     public async Task ClaimAsync(string storeId, CancellationToken cancellationToken)
     {
@@ -88,7 +91,7 @@ internal sealed class BackupRepository(IBackupTarget target)
         }
     }
 
-    /// <summary>Reads a manifest that a restore depends on.</summary>
+    /// <summary>Reads a manifest that must exist, for example for a restore.</summary>
     /// <exception cref="BackupCorruptException">The manifest is missing or corrupt.</exception>
     public async ValueTask<SnapshotManifest> ReadManifestAsync(string name, CancellationToken cancellationToken)
         => await FindManifestAsync(name, cancellationToken) ?? throw new BackupCorruptException(BackupLayout.ManifestOf(name));

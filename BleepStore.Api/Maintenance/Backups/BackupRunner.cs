@@ -95,8 +95,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         await repository.WriteManifestAsync(manifest, cancellationToken);
         if (receipt is not null)
         {
-            // Record the snapshot in the store's metadata even if the run is canceled.
-            // Without this record, the next backup would conclude that the store was rolled back (see Timelines).
+            // Record the snapshot in the store's metadata even if the run is canceled. If the target had a snapshot that the store has no
+            // record of, the next backup would conclude that the store was rolled back (see Timelines).
             await BackupReceipt.SaveAsync(metadata, receipt, manifest, time.GetUtcNow(), CancellationToken.None);
         }
 
@@ -110,7 +110,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         return manifest;
     }
 
-    // Include the identity that the database reports. An external database and a copy of it can have the same configuration.
+    // The configured location cannot always distinguish an external database from a copy of that database. Therefore, also include the
+    // identity that the database itself reports.
     private async Task<string> GetLocationAsync(CancellationToken cancellationToken)
         => metadata is SharedMetadataStore shared && await shared.ReadIdentityAsync(cancellationToken) is { } database ? $"{Location}, {database}" : Location;
 
@@ -205,8 +206,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     }
 
     /// <summary>
-    /// Writes a probe object to the target and looks for it in this store. This detects a target in one of the store's own buckets, whichever host name
-    /// the endpoint uses.
+    /// Writes a probe object to the target and looks for it in this store. If the object appears here, the target is one of this store's
+    /// own buckets. This check works regardless of the host name in the target's URL.
     /// </summary>
     private async Task RejectOwnBucketAsync(IBackupTarget target, CancellationToken cancellationToken)
     {

@@ -98,7 +98,7 @@ internal sealed class PackCatalog : IDisposable
 
     public bool Contains(BackupBlob blob) => blob.Ranges.All(range => Find(blob.Key, range).Count > 0);
 
-    /// <summary>Returns every copy of a piece that is not known to be corrupt.</summary>
+    /// <summary>Returns every copy of a piece (one byte range of a blob). Omits copies that are known to be corrupt.</summary>
     public List<(CatalogPack Pack, BackupPackEntry Entry)> Find(UInt128 key, (long Offset, int Length) range)
     {
         lock (_lock)
@@ -107,7 +107,7 @@ internal sealed class PackCatalog : IDisposable
         }
     }
 
-    /// <summary>Returns the entries of a pack that are not known to be corrupt.</summary>
+    /// <summary>Returns a pack's entries. Omits entries that are known to be corrupt.</summary>
     public List<BackupPackEntry> ListEntries(CatalogPack pack)
     {
         lock (_lock)

@@ -26,7 +26,10 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     /// <summary>The incomplete snapshots that were complete when they were written.</summary>
     public List<string> Corrupt { get; } = [];
 
-    /// <summary>Expired snapshots that are kept because they contain the last copy of a root key. Newer snapshots need that key to decrypt their secrets.</summary>
+    /// <summary>
+    /// Snapshots that would have been removed, but contain the last copy of a root key. That key is needed to decrypt the secrets in newer
+    /// snapshots.
+    /// </summary>
     public List<string> KeptForRootKey { get; } = [];
 
     public HashSet<string> NeededChunks { get; } = [];
@@ -135,9 +138,9 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     }
 
     /// <summary>
-    /// Verifies the data of the oldest snapshot that will be kept, before the snapshots that precede it are removed. Reads only the
-    /// packs (files of object data) that were written after the snapshot <paramref name="oldest"/>. The snapshots that are being
-    /// removed also use the older packs. If an older pack were corrupt, keeping those snapshots would not help.
+    /// Verifies the data of the oldest snapshot that will be kept, before the snapshots that precede it are removed. Reads only the packs
+    /// (files of object data) that are newer than the snapshot <paramref name="oldest"/>. Older packs are skipped because the snapshots to
+    /// be removed share them. Corruption in such a pack affects those snapshots too, so keeping them would not help.
     /// </summary>
     private async Task<bool> VerifyNewDataAsync(SnapshotManifest manifest, string oldest, CancellationToken cancellationToken)
     {

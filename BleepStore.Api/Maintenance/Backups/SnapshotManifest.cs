@@ -64,12 +64,13 @@ internal sealed record SnapshotManifest
 /// <param name="Location">Where the metadata and object data were stored.</param>
 /// <param name="Sequence">The metadata commit sequence when the backup started.</param>
 /// <param name="BootBase">
-/// The random start of the blob ID sequence in the latest server run (<see cref="SnapshotManifest.HighestBoot"/>). 0 if that run did not randomize it.
+/// Each server run starts numbering its blobs at a random value. This is the value of the latest run
+/// (<see cref="SnapshotManifest.HighestBoot"/>), or 0 if that run did not use a random value.
 /// </param>
 /// <param name="Receipt">The store property that holds the <see cref="BackupReceipt"/>, or null if the store was opened read-only.</param>
 internal sealed record SnapshotSource(string Timeline, string Host, string Location, long Sequence, ulong BootBase, string? Receipt = null);
 
-/// <summary>A compressed file of metadata rows. Snapshots share it for as long as the rows are unchanged.</summary>
+/// <summary>A compressed file of metadata rows. Later snapshots reuse the file if its rows have not changed.</summary>
 /// <param name="Hash">The SHA-256 of the uncompressed rows, in hex.</param>
 /// <param name="Length">The uncompressed size in bytes.</param>
 internal sealed record MetadataChunk(string File, string Hash, int Length);

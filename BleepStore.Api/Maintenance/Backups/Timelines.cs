@@ -43,7 +43,10 @@ internal static class Timelines
         return parent;
     }
 
-    /// <summary>Returns a warning if the selected snapshot may come from another copy of the store. A full snapshot name never causes a warning.</summary>
+    /// <summary>
+    /// Returns a warning if the selected snapshot may come from another copy of the store. There is no warning if the user selected the
+    /// snapshot by its full name.
+    /// </summary>
     public static async Task<string?> FindWarningAsync(BackupRepository repository, string? selector, SnapshotManifest selected, CancellationToken cancellationToken)
         => !selected.Name.Equals(selector, StringComparison.OrdinalIgnoreCase)
             && await repository.ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(other => other.Timeline != selected.Timeline, cancellationToken) is { } found

@@ -80,14 +80,17 @@ internal sealed class EventDelivery : BackgroundService
     /// <summary>The targets that currently receive all events.</summary>
     public ImmutableArray<string> GlobalTargets => _settings.GlobalTarget is { } all ? _live.Targets.Insert(0, all) : _live.Targets;
 
-    /// <summary>Returns the state of each configured target, as seen by the server that delivers.</summary>
+    /// <summary>Returns the state of each configured target, as reported by the server that delivers the events.</summary>
     public ImmutableArray<EventTargetStatus> GetTargets()
     {
         var reported = _peers.FirstOrDefault(peer => peer.IsLeader)?.Events?.Targets ?? [];
         return [.. _settings.Targets.Select(target => reported.FirstOrDefault(status => status.Name == target.Name) ?? _counts.GetStatus(target.Name))];
     }
 
-    /// <summary>Describes the first paused target or a full outbox. Returns null if delivery is healthy.</summary>
+    /// <summary>
+    /// Returns a message about the first target that is paused or, if none is paused, the first target whose backlog is full. Returns null
+    /// if delivery is healthy.
+    /// </summary>
     public string? FindPauseReason() => GetTargets().FirstOrDefault(target => target.PauseReason is not null) is { } paused
         ? $"{paused.Name}: {paused.PauseReason}"
         : FullTargets is [var full, ..] ? $"{full}: The backlog has reached queue.max_pending, so writes that produce events for this target are rejected." : null;

@@ -82,7 +82,10 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
         }
     }
 
-    /// <summary>Takes responsibility for a target's queued events, or returns false if it is not a live target.</summary>
+    /// <summary>
+    /// Returns true if the target is a live target. The caller can then leave the target's queued events to <see cref="LiveEventReader"/>,
+    /// which streams or deletes them.
+    /// </summary>
     public bool TryClaim(string target)
     {
         if (target != Name && !target.StartsWith(Name + ":", StringComparison.Ordinal))
@@ -92,8 +95,8 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
 
         lock (_lock)
         {
-            // A slow request can commit an event long after the target's last subscriber has left. Mark such a target as ended again, so that the
-            // event is deleted.
+            // A slow request can commit an event long after the target's last subscriber has left. Add such a target to _ended again, so
+            // that LiveEventReader deletes the late event.
             if (target == OwnTarget || (!Targets.Contains(target) && _ended.Add(target)))
             {
                 Signal.Set();

@@ -36,9 +36,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         var import = new BucketImport(run, mapping, source, target, await ApplyAsync(settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal), checkpoint: null));
         await import.CopyAsync(cancellationToken);
 
-        // If a version is missing from the target, this run may be unable to tell whether it was deleted locally or never imported. Save no
-        // checkpoint in that case. A checkpoint would count the version as imported, and later runs would report success without copying
-        // it.
+        // A checkpoint tells later runs which versions were imported. When a version is missing from the target, this run may be unable to
+        // tell whether a user deleted the version there or it was never imported. Save no checkpoint in that case, because later runs would
+        // treat the version as imported and report success without copying it.
         await ApplyAsync([], import._hasUnconfirmedDeletions ? null : import._ledger.ToCheckpoint(scope));
         return async () =>
         {
@@ -179,7 +179,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
     }
 
-    /// <summary>Returns whether a version is missing from the target and is left out for now, because it may have been deleted locally.</summary>
+    /// <summary>
+    /// Returns true if the first pass should not copy a missing version, because a user may have deleted it from the target.
+    /// </summary>
     private bool IsSkipped(VersionPlan version) => version.State == VersionState.Missing && _ledger.Covers(version.Source) && !run.Options.RecopiesDeleted;
 
     private async Task<bool> TryCopyAsync(VersionPlan version, CancellationToken cancellationToken)
@@ -208,14 +210,16 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
         {
             // The update failed, so the imported version may lack a lock or tag that protects it from a lifecycle rule. Mark the import as
-            // incomplete.
+            // incomplete, so that the lifecycle rules are not applied.
             _isIncomplete = true;
             _progress.NotPreserved(Subject(version.Source), $"The copy could not be brought up to date. {ImportRetries.Describe(e)}");
         }
     }
 
     /// <summary>Handles an imported version that is missing from the source's listing. If the source confirms the deletion, reports or removes the copy.</summary>
-    /// <param name="isComplete">Whether the key's other versions are in the target. If not, this version may be the key's only copy there.</param>
+    /// <param name="isComplete">
+    /// Whether the target has the key's other versions. If false, this version may be the only data that the target has for the key.
+    /// </param>
     private async Task ApplyDeletionAsync(StoredVersion stored, bool isComplete, CancellationToken cancellationToken)
     {
         var subject = ImportProgress.Subject(mapping.Source, stored.Key, stored.VersionId);

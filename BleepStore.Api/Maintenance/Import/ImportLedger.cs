@@ -5,12 +5,11 @@ using BleepStore.Api.Operations.Import;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>
-/// Tells whether a version that the target lacks was deleted there ("locally") or was never imported, without storing a record for each
-/// version. Each run saves a checkpoint that summarizes the versions imported so far: their latest timestamp, their count and the sum
-/// of their hashes.
-/// A version that is older than the checkpoint was usually imported, but not always. Some servers timestamp an upload when it starts,
-/// so a slow upload can appear later with an old timestamp. To detect that case, the next run recomputes the count and the sum for all
-/// versions up to the checkpoint's timestamp.
+/// Determines why a version is missing from the target: either it was deleted there ("locally"), or it was never imported. Instead of a
+/// record for each version, each run saves a checkpoint that summarizes the versions imported so far: their latest timestamp, their count
+/// and the sum of their hashes. A version that is older than the checkpoint was usually imported, but not always. Some servers timestamp an
+/// upload when it starts, so a slow upload can appear later with an old timestamp. To detect that case, the next run recomputes the count
+/// and the sum for all versions up to the checkpoint's timestamp.
 /// </summary>
 internal sealed class ImportLedger(ImportCheckpoint? previous)
 {
@@ -41,7 +40,7 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     public bool Covers(RemoteVersion version) => version.LastModified <= previous?.Through && !_failedBefore.Contains(DigestOf(version));
 
     /// <summary>Records a source version.</summary>
-    /// <param name="isFailed">Whether the version has never been in the target.</param>
+    /// <param name="isFailed">True if this run failed to import the version.</param>
     public void Add(VersionPlan plan, bool isFailed)
     {
         var (source, digest) = (plan.Source, DigestOf(plan.Source));
@@ -50,8 +49,8 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
             _through = source.LastModified > _through ? source.LastModified : _through;
             _accounted = _accounted.Add(digest, 1);
 
-            // The source has overwritten this version since it was imported. The previous checkpoint counted the old version, which the
-            // target still holds. Count the target's version here, so that the totals match.
+            // This version was overwritten at the source after it was imported. The target still holds the old copy, and the previous
+            // checkpoint counted that copy. Count the old copy here too, so that the recomputed totals match the checkpoint.
             if (plan is { State: VersionState.Outdated, Stored: { Mark: not null } stored })
             {
                 _covered = stored.LastModified <= previous?.Through && !_failedBefore.Contains(digest) ? _covered.Add(DigestOf(stored), 1) : _covered;

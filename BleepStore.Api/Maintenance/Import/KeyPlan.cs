@@ -28,7 +28,7 @@ internal enum VersionState
 /// <param name="IsCurrent">Whether the version is the newest of its key in the target.</param>
 internal sealed record VersionPlan(RemoteVersion Source, VersionState State, StoredVersion? Stored, long Order, bool IsCurrent);
 
-/// <summary>Decides what to do with one key, from the two listings alone.</summary>
+/// <summary>Decides what to do with one object key, using only the listings of the source and the target.</summary>
 /// <param name="Versions">The source's versions, newest first.</param>
 /// <param name="Unlisted">The target's versions that were imported from this source bucket but are missing from the source's
 /// listing.</param>
@@ -39,7 +39,10 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
 
     /// <summary>Plans a key. Imported versions keep their order from the source and are interleaved with local versions by timestamp.</summary>
     /// <param name="origin">Identifies the source.</param>
-    /// <param name="clockLead">How far the source's clock is ahead. This correction keeps an imported version from hiding a newer local write.</param>
+    /// <param name="clockLead">
+    /// How far the source's clock is ahead. It is subtracted from the source's timestamps when versions are ordered, so that an imported
+    /// version does not sort as newer than a later local write.
+    /// </param>
     public static KeyPlan Create(KeyPair<StoredVersion> pair, ImportMark origin, DateTimeOffset now, TimeSpan clockLead)
     {
         var unmatched = pair.Target.DistinctBy(stored => stored.VersionId, StringComparer.Ordinal).ToDictionary(stored => stored.VersionId, StringComparer.Ordinal);
@@ -63,8 +66,8 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
             null => VersionState.Missing,
             _ when HasSameData(source, stored) && stored.LastModified == source.LastModified => VersionState.Present,
 
-            // This case does not compare timestamps. The target's version may have been restored from a backup of the source, and its
-            // timestamp is then more precise than the one in the source's listing.
+            // This case does not compare timestamps. The target's version may have been restored from a backup of the source. A backup
+            // keeps more precise timestamps than a listing shows, so the two timestamps can differ.
             _ when HasSameData(source, stored) && source.VersionId != ObjectRecord.NullVersion && mark is null => VersionState.Present,
             _ when mark?.Bucket == origin.Bucket && mark.Server == origin.Server => VersionState.Outdated,
             _ => VersionState.Occupied,
@@ -72,8 +75,8 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
         return new VersionPlan(source, state, stored, state == VersionState.Present ? stored!.Order : 0, IsCurrent: false);
     }
 
-    // Finds copies made by earlier releases, which preserved a version's data and timestamp but not its ID, encryption or ACL.
-    // Marks those copies as outdated.
+    // Earlier BleepStore releases imported a version's data and timestamp, but not its ID, encryption or ACL. This method finds such copies
+    // and marks them as outdated.
     private static void AdoptEarlierCopies(List<VersionPlan> plans, Dictionary<string, StoredVersion> unmatched)
     {
         var candidates = unmatched.Values.Where(stored => stored.Mark is null).ToLookup(stored => stored.LastModified);
@@ -89,7 +92,8 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
         }
     }
 
-    // The result depends only on the listings, so a version that fails in one run gets the same position in the next.
+    // Assigns each version its position in the target's history. The positions depend only on the listings, so a version that fails to copy
+    // in one run gets the same position in the next run.
     private static void AssignOrders(List<VersionPlan> plans, HashSet<long> taken, long now, long clockLead)
     {
         var limits = new long[plans.Count];

@@ -53,7 +53,7 @@ internal sealed class RemoteBucket
         return bucket;
     }
 
-    /// <summary>Returns a setting's document, or null if the bucket or the server does not have the setting.</summary>
+    /// <summary>Returns a setting's document. Returns null if the setting is unset or the server does not support it.</summary>
     public async Task<string?> FindSettingAsync(string subresource, CancellationToken cancellationToken)
     {
         try
@@ -145,7 +145,10 @@ internal sealed class RemoteBucket
         };
     }
 
-    /// <summary>Returns whether the credentials can read a version's subresource. Without that permission, S3 silently omits tag counts and locks.</summary>
+    /// <summary>
+    /// Returns whether the credentials can read a version's subresource. If they cannot, S3 silently omits the tag count or Object Lock
+    /// headers when the version is read.
+    /// </summary>
     public async Task<bool> MayReadAsync(RemoteVersion version, string subresource, CancellationToken cancellationToken)
     {
         try

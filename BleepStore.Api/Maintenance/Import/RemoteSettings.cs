@@ -40,7 +40,7 @@ internal sealed class RemoteSettings(bool isMinioMode)
     public bool MayHaveLocks => !Documents.TryGetValue(ImportedSetting.Lock, out var document) || document?.Contains("Enabled", StringComparison.Ordinal) == true;
 
     /// <summary>Reads all settings.</summary>
-    /// <param name="targetName">The name that the bucket has in the translated documents.</param>
+    /// <param name="targetName">The target bucket's name. It replaces the source bucket's name in the translated documents.</param>
     /// <param name="isMinioMode">Whether the target runs in the MinIO compatibility mode.</param>
     public static async Task<RemoteSettings> ReadAsync(RemoteBucket bucket, string targetName, bool isMinioMode, CancellationToken cancellationToken)
     {

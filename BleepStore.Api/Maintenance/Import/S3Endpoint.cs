@@ -149,7 +149,8 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
             request.Headers.TryAddWithoutValidation(header, value);
         }
 
-        // Send "Expect: 100-continue" with a large body. Without it, an early rejection would appear as a broken connection.
+        // Send "Expect: 100-continue" with a large body. Without this header, the server could reject the request while the body is still
+        // being sent, and the client would see only a broken connection.
         if (call.Content?.Headers.ContentLength > ExpectContinueBytes)
         {
             request.Headers.ExpectContinue = true;

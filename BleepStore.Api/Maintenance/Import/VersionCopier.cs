@@ -15,7 +15,8 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
 {
     private const int ParallelParts = 4;
 
-    // The part size for an object that is too large for one request, if the source does not reveal its parts.
+    // An object that is too large for one request is copied in parts. This is the part size if the source's own part boundaries cannot be
+    // used.
     private const long RangeBytes = 1L << 30;
 
     private readonly KmsKeyRing _kmsKeys = new([.. bucket.KmsKeys.Select(id => new KmsKey(id, []))]);
@@ -42,9 +43,9 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
             return (ImportCount.Present, losses);
         }
 
-        // Copy the version again if its headers or encryption changed. Also copy it again if it is the null version and has no
-        // ImportMark (the record of what an import wrote). In that case an earlier BleepStore release copied it, without its headers
-        // and encryption.
+        // Copy the version again if its headers or encryption changed. A null version that has no ImportMark (the record of what an import
+        // wrote) is also copied again. Such a version was imported by an earlier BleepStore release, which did not preserve headers or
+        // encryption.
         if (stored is null ? plan.Source.VersionId == ObjectRecord.NullVersion : stored.Content != wanted.Content)
         {
             return (ImportCount.Copied, isDryRun ? losses : await CopyAsync(plan, cancellationToken));

@@ -33,12 +33,12 @@ internal enum FindingKind
     /// </summary>
     OwnerMissing,
 
-    /// <summary>A record references a blob owned by another record.</summary>
+    /// <summary>An object or part references a blob that belongs to another object or part.</summary>
     OwnerWrong,
 
     /// <summary>
-    /// An owner row (see <see cref="OwnerMissing"/>) points to a record that is missing or does not reference the blob. A record may
-    /// have been lost.
+    /// A blob's owner row (see <see cref="OwnerMissing"/>) names an object or part that does not exist or does not use the blob. The
+    /// metadata of an object or part may have been lost.
     /// </summary>
     OwnerStray,
 

@@ -48,8 +48,9 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
                 {
                     run.CountRecord();
                     run.CountBlob();
-                    // Recheck, so that data deleted or replaced concurrently is not reported. Look for a pending deletion before looking
-                    // for the part, because garbage collection removes the part first and its pending deletion entry second.
+                    // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.
+                    // For a multipart part, check the garbage queue first and the part's record second. Garbage collection removes the
+                    // record before the queue entry, so this order cannot miss a deletion.
                     if (await VerifyAsync(owned, settings, probe, throttle, run, cancellationToken) is { } fault
                         && (owner.UploadId is null || !await garbage.ContainsAsync(owner, cancellationToken))
                         && await segments.FindAsync(owner, cancellationToken) is not null)

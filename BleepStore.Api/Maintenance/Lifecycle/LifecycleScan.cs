@@ -181,7 +181,8 @@ internal sealed class LifecycleScan
     }
 
     /// <summary>
-    /// Expires a delete marker that has no older versions. The scan knows that there are none only when it reaches the next object key.
+    /// Expires a key's newest version if it is a delete marker with no older versions, or if a rule expires all of the key's versions. This
+    /// must wait until the scan has seen every version of the key.
     /// </summary>
     private void EndKey(DateTimeOffset now)
     {

@@ -58,8 +58,8 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
             return (steps, !wasCurrent && existing is not null && !HasSameContent(existing, version));
         }
 
-        // Unless versioning is enabled, a write replaces the key's null version. The null version can contain data even if a delete marker
-        // hides it, so check the null version too.
+        // If versioning is off or suspended, a write replaces the key's null version. Even when the latest version is a delete marker, an
+        // older null version may hold data that the write would destroy.
         var replacesData = !latest.IsDeleteMarker
             || (bucket.Versioning != VersioningState.Enabled
                 && await metadata.FindVersionAsync(bucket.BucketId, version.Key, ObjectRecord.NullVersion, cancellationToken) is { IsDeleteMarker: false } hidden
@@ -78,8 +78,8 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         _ => x.Encryption?.KeyId == y.Encryption?.KeyId,
     };
 
-    // If a version is deleted while this method reads it, the method reports it as corrupt. That is harmless: the repair command finds that
-    // the version no longer exists and does nothing.
+    // A version that is deleted during this read is reported as corrupt. That is harmless: the repair command finds that the version no
+    // longer exists and does nothing.
     private async Task<bool> IsCorruptAsync(ObjectRecord version, CancellationToken cancellationToken)
     {
         try
