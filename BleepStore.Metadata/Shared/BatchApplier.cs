@@ -17,11 +17,11 @@ internal sealed class AppliedBatch
     /// <summary>The guard rows (optimistic locks) that the applied commands use.</summary>
     public HashSet<RowKey> Guards { get; } = [];
 
-    /// <summary>The guards that deferred commands are waiting for, because other processes are using them.</summary>
+    /// <summary>The guards that commands are waiting for, because other processes are using them.</summary>
     public HashSet<RowKey> WantedGuards { get; } = [];
 
     /// <summary>
-    /// The buckets that must be closed to other writers (see <see cref="BucketCloser"/>) before the deferred commands can run.
+    /// The buckets to which waiting commands need exclusive access. <see cref="BucketCloser"/> closes them to other writers.
     /// </summary>
     public HashSet<long> WantedBuckets { get; } = [];
 

@@ -8,8 +8,9 @@ namespace BleepStore.Metadata.Shared;
 /// </summary>
 internal sealed class BucketCloser(LaneView view, TimeProvider timers)
 {
-    // A barrier can force every other process to repeat a batch. Frequent bucket changes could therefore starve other writers. To prevent
-    // that, pause before closing a bucket again. The pause is this multiple of the last barrier's duration.
+    // A barrier can cancel the commits that other processes have in flight, and those processes must then retry. Frequent bucket changes
+    // could therefore starve other writers. To prevent that, pause before closing a bucket again. The pause is this multiple of the last
+    // barrier's duration.
     private const int PauseFactor = 4;
 
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(5);
@@ -39,7 +40,7 @@ internal sealed class BucketCloser(LaneView view, TimeProvider timers)
     }
 
     /// <summary>Removes abandoned marks, and adds, keeps or removes this process's mark.</summary>
-    /// <param name="wanted">The buckets that must be closed before the deferred commands can run.</param>
+    /// <param name="wanted">The buckets to which this process's waiting commands need exclusive access.</param>
     public ControlRow Update(ControlRow control, IReadOnlyCollection<long> wanted)
     {
         if (control.Closures.IsEmpty && wanted.Count == 0)

@@ -12,7 +12,7 @@ namespace BleepStore.Metadata.Shared;
 internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimeProvider timers)
 {
     // A lane counts as idle if it has not changed for this many round trips. A busy process commits within that time. Rewriting the lane of
-    // a busy process would only force that process to repeat its batch.
+    // a busy process would only cancel its commit and force it to retry.
     private const int IdleRoundTrips = 10;
 
     private static readonly TimeSpan MinIdleTime = TimeSpan.FromMilliseconds(50);
