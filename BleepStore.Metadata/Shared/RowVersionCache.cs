@@ -4,9 +4,9 @@ namespace BleepStore.Metadata.Shared;
 internal readonly record struct VersionedValue(ReadOnlyMemory<byte> Value, long Version);
 
 /// <summary>
-/// Caches the database's version number of each row on which a commit can have a condition. Some engines compare this number instead of the
-/// value to check a <see cref="RowCondition"/>. These rows never have the same value twice, so a cached value always maps to the right
-/// version.
+/// Maps a row's value to the version number that the database gave it. A <see cref="RowCondition"/> specifies an expected value, but some
+/// engines check the condition by comparing version numbers. Only versioned rows (see <see cref="RowKeys.IsVersioned"/>) are cached. Such
+/// a row never has the same value twice, so a cached value always maps to the right version.
 /// </summary>
 /// <param name="read">Reads the current state of rows, in the order of the keys. An absent row is null.</param>
 internal sealed class RowVersionCache(Func<IReadOnlyList<RowKey>, CancellationToken, Task<VersionedValue?[]>> read)
@@ -16,7 +16,7 @@ internal sealed class RowVersionCache(Func<IReadOnlyList<RowKey>, CancellationTo
     private readonly Lock _gate = new();
     private readonly Dictionary<RowKey, VersionedValue> _rows = [];
 
-    /// <summary>Records a row that was read or written. The row is ignored if commits cannot have a condition on it.</summary>
+    /// <summary>Records a row that was read or written. Ignores rows that are not versioned.</summary>
     public void Add(RowKey key, VersionedValue row)
     {
         if (!RowKeys.IsVersioned(key))

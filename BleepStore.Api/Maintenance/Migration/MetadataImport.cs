@@ -99,8 +99,9 @@ internal sealed class MetadataImport
             await _metadata.ExecuteAsync(new RemoveStaleRows { Time = now, Rows = batch }, cancellationToken);
         }
 
-        // Save the highest sort key of any version, or the export time (ImportState.Baseline) if that is later. Versions that clients write
-        // afterward get a higher key, so they sort after every imported version even if this host's clock is behind.
+        // Versions are sorted by a timestamp (ObjectRecord.Order). Save the newest version's timestamp or the export time
+        // (ImportState.Baseline), whichever is later. Versions that clients write afterward get a higher timestamp, so they count as newer
+        // than every imported version even if this host's clock is behind.
         var numbers = new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(Math.Max(_lastOrder, baseline?.UtcTicks ?? 0), LastBucketId: 0));
         foreach (var batch in Batch(WriteOrder.SelectMany(_plan.Workspace.ListWrites).Append((new ImportedRow("", numbers), 0))))
         {
