@@ -23,7 +23,10 @@ internal static class PoolRows
     public const string RepairPrefix = "pool/repair/";
     public const string ReleasePrefix = "pool/release/";
 
-    /// <summary>Each cluster node has one row with the generations of the disks, so that the nodes' updates do not conflict.</summary>
+    /// <summary>
+    /// The prefix of the rows that record each disk's generation, a counter that reveals a disk restored from a snapshot. Each cluster node
+    /// writes its own row, so that updates from different nodes do not conflict.
+    /// </summary>
     public const string GenerationsPrefix = "pool/generations/";
 
     public static string RepairName(UInt128 blobId) => string.Create(CultureInfo.InvariantCulture, $"{RepairPrefix}{blobId:x32}");

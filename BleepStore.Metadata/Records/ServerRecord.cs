@@ -25,8 +25,8 @@ public sealed record ServerRecord
     public bool IsLeader { get; init; }
 
     /// <summary>
-    /// The server no longer needs data deleted at or before this command sequence number, except for <see cref="HeldBlobs"/> and
-    /// <see cref="HeldUploads"/>.
+    /// A command sequence number that limits garbage collection. The server's readers may still need any data that a later command
+    /// deleted. Of the data deleted up to and including this command, they need only <see cref="HeldBlobs"/> and <see cref="HeldUploads"/>.
     /// </summary>
     public long OldestSequence { get; init; }
 
