@@ -36,6 +36,9 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     {
         var configured = settings.Directories.Select(Normalize).ToList();
         var known = remembered.RemoveAll(disk => !configured.Contains(disk.Path) && (settings.Drained.Contains(disk.Id) || (settings.IsFirstStart && configured.Count > 0)));
+
+        // While a node rejoins its cluster, the other nodes can give up its disks and mark them as drained. The node still needs a disk to start.
+        known = configured.Count == 0 && known.IsEmpty ? remembered : known;
         configured.ForEach(path => mounts.Add(new DiskDirectory(path, isConfigured: true, settings)));
         foreach (var path in known.Select(disk => disk.Path).Except(configured, StringComparer.Ordinal))
         {

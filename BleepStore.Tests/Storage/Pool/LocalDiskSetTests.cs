@@ -80,6 +80,18 @@ public sealed class LocalDiskSetTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_drained_disk_is_kept_if_the_node_has_no_other()
+    {
+        await _rig.StartAsync("a");
+        var id = _rig["a"].Id;
+
+        _rig.Configure = settings => settings with { Directories = [], Drained = [id] };
+        await _rig.StartAsync("a");
+
+        (_rig["a"].Id, _rig["a"].Status.IsOnline).ShouldBe((id, true));
+    }
+
+    [Fact]
     public async Task Swapped_and_renamed_mount_points_keep_their_disks()
     {
         await _rig.StartAsync("a", "b");
