@@ -14,7 +14,7 @@ internal readonly record struct ContentLengthRange(long Min, long Max)
     /// <summary>Returns the intersection of two ranges.</summary>
     public ContentLengthRange Intersect(ContentLengthRange other) => new(Math.Max(Min, other.Min), Math.Min(Max, other.Max));
 
-    /// <summary>Parses the condition. Returns null if it is a different kind of condition.</summary>
+    /// <summary>Parses a policy condition. Returns null if it is not a <c>content-length-range</c> condition.</summary>
     /// <exception cref="S3Exception">InvalidPolicyDocument if the range is malformed, or AccessDenied if a bound is a non-numeric string.</exception>
     public static ContentLengthRange? TryRead(JsonElement element)
     {
@@ -45,7 +45,7 @@ internal readonly record struct ContentLengthRange(long Min, long Max)
         => element.ValueKind is JsonValueKind.Number or JsonValueKind.String && S3Number.TryParse(element.ToString(), out long bytes) ? bytes : null;
 }
 
-/// <summary>Information about a form's file that is available before reading it.</summary>
+/// <summary>What the server knows about a form upload before it reads the file.</summary>
 /// <param name="Allowed">The size range that the policy allows.</param>
 /// <param name="EstimatedBytes">The file size estimated from Content-Length.</param>
 /// <param name="IsV4">Whether the policy is signed with SigV4.</param>

@@ -4,8 +4,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// Streams the file in a form upload. The rest of the form is validated before the stream ends, so nothing is stored if the form is
-/// truncated or has a second file.
+/// Streams the file in a form upload. Before it reports the end of the file, this stream validates the rest of the form. If the form is
+/// truncated or has a second file, the read throws and nothing is stored.
 /// </summary>
 internal sealed class FormFile(MultipartBody body) : ReadOnlyStream
 {

@@ -5,14 +5,14 @@ namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>The field name and file name from a form part's Content-Disposition header.</summary>
 /// <param name="Name">Name of the field as sent.</param>
-/// <param name="FileName">The file's name as sent, with its path; null when none is given.</param>
+/// <param name="FileName">The file name as sent, including any path, or null if the part has no file name.</param>
 internal sealed record FormPartHeaders(string Name, string? FileName)
 {
     private const string Disposition = "Content-Disposition:";
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Reads the header lines of a part.</summary>
-    /// <exception cref="S3Exception">MalformedPOSTRequest: no name, or not UTF-8.</exception>
+    /// <exception cref="S3Exception">MalformedPOSTRequest: the headers are malformed, are not UTF-8, or have no field name.</exception>
     public static FormPartHeaders Parse(ReadOnlySpan<byte> head)
     {
         string text;
@@ -75,7 +75,7 @@ internal sealed record FormPartHeaders(string Name, string? FileName)
         return string.IsNullOrEmpty(name) ? throw Malformed() : new FormPartHeaders(name, encodedFileName ?? fileName);
     }
 
-    // Unescape only quotes, because browsers send backslashes in paths unescaped.
+    // The only escape sequence is \". Other backslashes are kept, because browsers do not escape the backslashes in a Windows path.
     private static string ReadValue(ReadOnlySpan<char> text, out ReadOnlySpan<char> rest)
     {
         if (text.IsEmpty || text[0] != '"')

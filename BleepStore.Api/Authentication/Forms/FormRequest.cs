@@ -7,8 +7,8 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// Converts a form upload to the equivalent PUT request, with fields as headers and the file as the body, so both use the same authorization and
-/// storage code.
+/// Converts a form upload to the equivalent PUT request: the fields become headers and the file becomes the body. Form uploads can then
+/// share the authorization and storage code of PutObject.
 /// </summary>
 internal static class FormRequest
 {

@@ -5,8 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Forms;
 
 /// <summary>
-/// Streams a <c>multipart/form-data</c> body through a fixed-size buffer (RFC 7578; RFC 2046, section 5.1). Advancing skips the rest of the current
-/// part. Not thread-safe.
+/// Streams a <c>multipart/form-data</c> body through a fixed-size buffer (RFC 7578; RFC 2046, section 5.1). <see cref="NextPartAsync"/>
+/// skips the rest of the current part. Not thread-safe.
 /// </summary>
 internal sealed class MultipartBody
 {
@@ -24,7 +24,7 @@ internal sealed class MultipartBody
     private bool _isInPart;
     private bool _isClosed;
 
-    /// <summary>Starts before the first part. Reads nothing yet.</summary>
+    /// <summary>Creates a reader that is positioned before the first part. Does not read from the source.</summary>
     /// <param name="source">The raw body.</param>
     /// <param name="boundary">The boundary from the Content-Type header.</param>
     public MultipartBody(BodyFraming source, string boundary)
@@ -49,7 +49,7 @@ internal sealed class MultipartBody
     {
         if (!_isInPart && !_isClosed)
         {
-            // Reject a preamble, which another parser might interpret as a part.
+            // Reject any text before the first boundary (a preamble), because another parser might interpret that text as a part.
             if (await FindDelimiterAsync(cancellationToken) != 0)
             {
                 throw Malformed();

@@ -12,8 +12,8 @@ internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value
     public bool ReferencesField { get; init; } = true;
 
     /// <summary>
-    /// The condition's original JSON, for error messages. Null for the {"field": "value"} syntax, because S3's error messages show such a
-    /// condition in the array syntax.
+    /// The condition's original JSON, for error messages. Null for a condition written as <c>{"field": "value"}</c>, which S3's error
+    /// messages show as <c>["eq", "$field", "value"]</c>.
     /// </summary>
     public string? Text { get; init; }
 

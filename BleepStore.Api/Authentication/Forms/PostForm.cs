@@ -22,7 +22,9 @@ internal sealed class PostForm
         EstimatedBytes = estimatedBytes;
     }
 
-    /// <summary>The fields before the file in the order sent, with <c>${filename}</c> replaced by the file name.</summary>
+    /// <summary>
+    /// The fields that precede the file, in request order. In their values, <c>${filename}</c> is replaced by the file name.
+    /// </summary>
     public ImmutableArray<FormField> Fields { get; }
 
     public FormFile File { get; }
@@ -30,7 +32,7 @@ internal sealed class PostForm
     /// <summary>The file size derived from Content-Length. Exact if the file is the last field.</summary>
     public long EstimatedBytes { get; }
 
-    /// <summary>The fields that sign the policy.</summary>
+    /// <summary>The form's POST policy and signature fields.</summary>
     public FormSignature Signature => new()
     {
         Policy = Find("policy"),

@@ -29,7 +29,10 @@ internal sealed class PostPolicy
     /// <summary>The allowed file size.</summary>
     public ContentLengthRange Length { get; }
 
-    /// <summary>Returns true for fields that need no condition: the policy and signature fields, the file, and <c>x-ignore-*</c>.</summary>
+    /// <summary>
+    /// Returns true for form fields that are allowed without a matching policy condition: the policy and signature fields, the file, and
+    /// <c>x-ignore-*</c>.
+    /// </summary>
     public static bool IsExempt(string field)
         => IsIgnored(field)
             || field.Equals("policy", StringComparison.OrdinalIgnoreCase)

@@ -3,7 +3,7 @@ namespace BleepStore.Api.Authentication.Identities;
 /// <summary>Validates the format of access keys and secret keys.</summary>
 internal static class AccessKeys
 {
-    /// <summary>The well-known secret of a server that has no <c>auth</c> settings.</summary>
+    /// <summary>The publicly known secret key that the server uses when it has no <c>auth</c> settings.</summary>
     public const string DefaultSecret = "bleepstore-secret";
 
     private const int MinAccessKeyLength = 3;

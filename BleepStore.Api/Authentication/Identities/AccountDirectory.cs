@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>Resolves account numbers to canonical IDs. Results are cached because the numbers never change.</summary>
+/// <summary>Resolves 12-digit account numbers to canonical account IDs. Results are cached because the numbers never change.</summary>
 internal sealed class AccountDirectory(IMetadataStore metadata)
 {
     private const int PageSize = 1000;

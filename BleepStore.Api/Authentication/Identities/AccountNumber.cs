@@ -6,7 +6,8 @@ using System.Text;
 namespace BleepStore.Api.Authentication.Identities;
 
 /// <summary>
-/// Derives the 12-digit account number used in ARNs from the canonical ID, so it is stable without being stored. A 12-digit ID is used as is.
+/// Computes the 12-digit account number that appears in ARNs. The number is a hash of the account's canonical ID, so it never changes and
+/// does not need to be stored. If the canonical ID itself consists of 12 digits, it is also the account number.
 /// </summary>
 internal static class AccountNumber
 {

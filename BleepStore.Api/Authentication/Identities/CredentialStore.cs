@@ -8,7 +8,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>Manages access keys and prevents deletion of those defined in the configuration.</summary>
+/// <summary>Manages access keys. Keys that are defined in the configuration cannot be deleted.</summary>
 internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, ConfiguredAccessKeys configured, TimeProvider time)
 {
     private const string AccessKeyAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -51,8 +51,8 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
             AccountId = account,
             PrincipalId = principal,
             DisplayName = request.DisplayName ?? existing?.DisplayName ?? accessKey,
-            // If the principal is the account itself, the new key gets full access to the account. This lets an operator replace the
-            // account's original key with the new one.
+            // A key whose principal ID equals the account ID has full access to the account. An operator can create such a key to replace
+            // the account's original key.
             IsAccountRoot = principal == account,
             Origin = CredentialOrigin.Admin,
             CreatedAt = time.GetUtcNow(),
@@ -68,7 +68,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
         return created ? (credential, secret, null) : (null, "", $"The access key {accessKey} already exists.");
     }
 
-    /// <summary>Generates an access key and secret for a user or account root without storing them.</summary>
+    /// <summary>Generates an access key and secret for a user or an account root. Does not store the new credential.</summary>
     public (CredentialRecord Credential, string Secret) Generate(IdentityRecord owner, string displayName)
     {
         var accessKey = "AKIA" + RandomNumberGenerator.GetString(AccessKeyAlphabet, AccessKeyLength - 4);
@@ -130,8 +130,8 @@ internal sealed record ConfiguredAccessKeys(ImmutableHashSet<string> Keys);
 /// <param name="AccessKey">Generated if null.</param>
 /// <param name="SecretKey">Generated if null.</param>
 /// <param name="Account">An existing account, or null to create one.</param>
-/// <param name="Id">The new account's canonical ID, or the principal ID in an existing account. Defaults to the access key.</param>
-/// <param name="DisplayName">Defaults to the existing account's display name or the access key.</param>
+/// <param name="Id">The key's principal ID. If a new account is created, this is also its canonical ID. Defaults to the access key.</param>
+/// <param name="DisplayName">Defaults to the display name of the existing account. For a new account, defaults to the access key.</param>
 /// <param name="Email">The new account's email address, for ACL grants.</param>
 internal sealed record NewCredential(
     string? AccessKey = null, string? SecretKey = null, string? Account = null, string? Id = null, string? DisplayName = null, string? Email = null)

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Authentication.Identities;
 
-/// <summary>The temporary credentials encrypted in a session token. <see cref="ToString"/> omits the secret.</summary>
+/// <summary>The contents of a session token: temporary credentials and their session. <see cref="ToString"/> omits the secret.</summary>
 /// <param name="AccountId">The canonical account ID.</param>
 internal sealed record SessionGrant(string AccessKey, string Secret, string AccountId, CallerSession Session)
 {
@@ -14,7 +14,10 @@ internal sealed record SessionGrant(string AccessKey, string Secret, string Acco
     /// <summary>The user or role name. Empty for an account root.</summary>
     public required string Principal { get; init; }
 
-    /// <summary>The principal's unique ID, so that a recreated user or role does not inherit old sessions. Empty for an account root.</summary>
+    /// <summary>
+    /// The principal's unique ID. A user or role that is deleted and recreated gets a new ID, so it does not inherit old sessions. Empty
+    /// for an account root.
+    /// </summary>
     public required string PrincipalId { get; init; }
 
     /// <summary>
@@ -23,7 +26,7 @@ internal sealed record SessionGrant(string AccessKey, string Secret, string Acco
     /// </summary>
     public string? ParentAccessKey { get; init; }
 
-    /// <summary>The <see cref="SourceKey.Fingerprint"/> of the parent key when the session was issued.</summary>
+    /// <summary>The <see cref="SourceKey.Fingerprint"/> that <see cref="ParentAccessKey"/> had when the session was issued.</summary>
     public string? ParentFingerprint { get; init; }
 
     public override string ToString()

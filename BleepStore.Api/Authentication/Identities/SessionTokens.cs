@@ -17,7 +17,7 @@ internal sealed class SessionTokens(RootKey rootKey)
 {
     private const string Context = "session-token";
 
-    // Limits decompression. A valid grant is only a few kilobytes.
+    // The maximum size of a decompressed token. A valid grant is only a few kilobytes.
     private const int MaxBytes = 64 * 1024;
 
     public string Encrypt(SessionGrant grant)
@@ -31,7 +31,7 @@ internal sealed class SessionTokens(RootKey rootKey)
         return Base64Url.EncodeToString(rootKey.Wrap(packed.GetBuffer().AsSpan(0, (int)packed.Length), Context));
     }
 
-    /// <summary>Decrypts a token. Returns null if this store did not issue it or it was modified.</summary>
+    /// <summary>Decrypts a token. Returns null if the token was modified or was not issued by this store.</summary>
     public SessionGrant? TryOpen(string token)
     {
         var encryptedBytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];

@@ -8,21 +8,23 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authentication.Identities;
 
 /// <summary>
-/// Resolves access keys and session tokens. Records are read on every request, so changes to keys, users and roles apply immediately. Decrypted
-/// secrets are cached until their records change.
+/// Resolves access keys and session tokens. The key and identity records are read from the metadata store on every request, so changes to
+/// keys, users and roles apply immediately. Decrypted secrets are cached until their records change.
 /// </summary>
 internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey rootKey, SessionTokens tokens, FallbackRootSecret fallback, TimeProvider time)
     : ICredentialLookup
 {
     private const int MaxCachedCredentials = 10_000;
 
-    // Fewer sessions than access keys are cached, because each session token is several kilobytes.
+    // The limit for sessions is lower, because each session token is several kilobytes.
     private const int MaxCachedSessions = 2000;
 
     private readonly ConcurrentDictionary<string, CachedCredential> _credentialCache = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, CachedSession> _sessionCache = new(StringComparer.Ordinal);
 
-    /// <summary>The encryption context that binds a wrapped secret to its access key.</summary>
+    /// <summary>
+    /// Returns the context (associated data) for encrypting a secret key. It binds the encrypted secret to its access key.
+    /// </summary>
     public static string ContextOf(string accessKey) => "credential/" + accessKey;
 
     public async ValueTask<Credential?> FindAsync(string accessKey, CancellationToken cancellationToken)
@@ -132,7 +134,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
         };
     }
 
-    // Derives the ARN from the key's own record. During an upgrade, the record of the key's user may not exist yet.
+    // Builds the user's ARN from the access key record alone. This is needed during an upgrade, when the user record may not exist yet.
     private static string? GetFallbackArn(CredentialRecord record)
         => record.IsAccountRoot ? null : IdentityArn.Of(AccountNumber.Of(record.AccountId), IdentityKind.User, "/", record.PrincipalId);
 

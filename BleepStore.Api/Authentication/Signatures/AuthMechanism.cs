@@ -2,7 +2,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>How a request is signed. Any signature parameter selects a mechanism, so a partially signed request is never treated as anonymous.</summary>
+/// <summary>
+/// How a request is signed. One signature parameter, such as <c>X-Amz-Credential</c>, is enough to select a mechanism. A request with an
+/// incomplete signature is therefore rejected, not treated as anonymous.
+/// </summary>
 internal enum AuthMechanism
 {
     None,

@@ -3,10 +3,10 @@ namespace BleepStore.Api.Authentication.Signatures;
 /// <summary>Specifies which requests can use legacy Signature Version 2.</summary>
 internal enum SignatureV2Mode
 {
-    /// <summary>Query-string signatures only, which common clients still produce for a custom endpoint.</summary>
+    /// <summary>Presigned URLs only. Common clients still use Version 2 when they presign a URL for a custom endpoint.</summary>
     Presigned = 0,
 
-    /// <summary>Query string and <c>Authorization: AWS …</c> header.</summary>
+    /// <summary>Presigned URLs and requests with an <c>Authorization: AWS …</c> header.</summary>
     All = 1,
 
     /// <summary>Signature Version 2 is disabled.</summary>
@@ -15,7 +15,7 @@ internal enum SignatureV2Mode
 
 /// <summary>Signature verification settings.</summary>
 /// <param name="Region">The region required in credential scopes, or <see cref="CredentialScope.AnyRegion"/>.</param>
-/// <param name="SignatureV2">Whether Signature Version 2 is accepted.</param>
+/// <param name="SignatureV2">Which requests can use Signature Version 2.</param>
 /// <param name="AllowDefaultCredentials">Whether remote clients can use the well-known default secret.</param>
 internal sealed record AuthOptions(string Region = "us-east-1", SignatureV2Mode SignatureV2 = SignatureV2Mode.Presigned, bool AllowDefaultCredentials = false)
 {

@@ -47,10 +47,13 @@ internal abstract record Caller
         /// <summary>The user name, or null for account roots and role sessions.</summary>
         public string? User { get; init; }
 
-        /// <summary>The ARN of the role or user behind a session. Policies that name this ARN also apply to the session.</summary>
+        /// <summary>
+        /// For a role session, the role's ARN. For a federated session, the ARN of the user who created it. Policies that name this ARN
+        /// also apply to the session.
+        /// </summary>
         public string? IssuerArn { get; init; }
 
-        /// <summary>The unique ID of the underlying user or role, or null for account roots.</summary>
+        /// <summary>The unique ID of the user or role that the caller acts as, or null for an account root.</summary>
         public string? IdentityId { get; init; }
 
         /// <summary>The session, or null for long-term credentials.</summary>
@@ -74,8 +77,8 @@ internal abstract record Caller
         public ImmutableArray<KeyValuePair<string, string>> Tags { get; init; } = [];
 
         /// <summary>
-        /// Returns true if the caller signed with a key that has an expiration and belongs to the given user or account root. Such a caller
-        /// must not create or edit that identity's keys, because the caller could then keep its access after its own key expires.
+        /// Returns true if the caller signed with an expiring access key that belongs to <paramref name="user"/>. Such a caller must not
+        /// create or edit that user's keys. Otherwise, the caller could keep access after the expiring key stops working.
         /// </summary>
         /// <param name="user">A user in the caller's account, or null for the account root.</param>
         public bool IsExpiringKeyOf(string? user) => IsExpiringKey && string.Equals(User, user, StringComparison.OrdinalIgnoreCase);

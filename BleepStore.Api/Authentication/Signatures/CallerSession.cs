@@ -6,7 +6,9 @@ namespace BleepStore.Api.Authentication.Signatures;
 /// <summary>The STS action that issued temporary credentials. The numeric values are stored in tokens.</summary>
 internal enum SessionKind
 {
-    /// <summary>Issued by GetSessionToken, or by MinIO's AssumeRole without a role. The session has the caller's own permissions.</summary>
+    /// <summary>
+    /// Issued by GetSessionToken, or by AssumeRole without a real role ARN (as MinIO allows). The session has the caller's own permissions.
+    /// </summary>
     Own = 1,
 
     /// <summary>Issued by AssumeRole. The session has the role's permissions.</summary>

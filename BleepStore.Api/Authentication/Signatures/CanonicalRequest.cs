@@ -5,7 +5,7 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Writes the canonical form of a request that Signature Version 4 hashes. See
+/// Writes the canonical request, which is the text that Signature Version 4 hashes. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html#canonical-request
 /// </summary>
 internal static class CanonicalRequest
@@ -42,8 +42,8 @@ internal static class CanonicalRequest
         return writer;
     }
 
-    // S3 decodes the path once and re-encodes it. Unlike other services, it preserves dot segments and empty segments because they are part of the
-    // key.
+    // S3 decodes the path once and re-encodes it. Unlike other AWS services, S3 keeps ".", ".." and empty segments, because they are part
+    // of the object key.
     private static void WritePath(ref Utf8Writer writer, string rawPath)
     {
         if (rawPath.Length == 0)

@@ -20,16 +20,16 @@ internal sealed record Credential(string AccessKey, string Secret, string Accoun
     /// <summary>The caller's ARN; null for the account's root.</summary>
     public string? Arn { get; init; }
 
-    /// <summary>Unique id of the principal; null for the account's root.</summary>
+    /// <summary>The value of <c>aws:userid</c>, such as <c>AIDA…</c> or <c>AROA…:session</c>. Null for an account root.</summary>
     public string? PrincipalId { get; init; }
 
     /// <summary>The user name, or null for account roots and role sessions.</summary>
     public string? User { get; init; }
 
-    /// <summary>The ARN of the role or user behind an assumed-role or federated session; otherwise, null.</summary>
+    /// <summary>For a role session, the role's ARN. For a federated session, the ARN of the user who created it. Otherwise, null.</summary>
     public string? IssuerArn { get; init; }
 
-    /// <summary>The unique ID of the underlying user or role, or null for an account root.</summary>
+    /// <summary>The unique ID of the user or role that the caller acts as, or null for an account root.</summary>
     public string? IdentityId { get; init; }
 
     /// <summary>Tags of the user or role, and of the session.</summary>
@@ -39,8 +39,8 @@ internal sealed record Credential(string AccessKey, string Secret, string Accoun
     public CallerSession? Session { get; init; }
 
     /// <summary>
-    /// The long-term key behind this credential. For temporary credentials, this is the key that created the session. Null for web identity
-    /// sessions.
+    /// The long-term access key: either this key itself or, for temporary credentials, the key that created the session. Null for web
+    /// identity sessions.
     /// </summary>
     public SourceKey? SourceKey { get; init; }
 
@@ -52,7 +52,7 @@ internal sealed record Credential(string AccessKey, string Secret, string Accoun
     /// <summary>True for a long-term key that has an expiration.</summary>
     public bool IsExpiringKey { get; init; }
 
-    /// <summary>True if the secret of SourceKey is a well-known default.</summary>
+    /// <summary>True if the secret of <see cref="SourceKey"/> is a well-known default.</summary>
     public bool HasDefaultSecret { get; init; }
 
     /// <summary>The caller that this credential authenticates.</summary>

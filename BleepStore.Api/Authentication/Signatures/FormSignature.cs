@@ -17,10 +17,10 @@ internal sealed record FormSignature
     /// <summary>Field <c>x-amz-date</c>.</summary>
     public string? Date { get; init; }
 
-    /// <summary>Field <c>AWSAccessKeyId</c> of Signature Version 2.</summary>
+    /// <summary>Field <c>AWSAccessKeyId</c> (SigV2 only).</summary>
     public string? AccessKey { get; init; }
 
-    /// <summary>Field <c>x-amz-signature</c>, or <c>signature</c> of Signature Version 2.</summary>
+    /// <summary>Field <c>x-amz-signature</c> (SigV4) or <c>signature</c> (SigV2).</summary>
     public string? Signature { get; init; }
 
     /// <summary>Field <c>x-amz-security-token</c>.</summary>
@@ -32,9 +32,9 @@ internal sealed record FormSignature
     /// <summary>Whether any signature field is present.</summary>
     public bool IsSigned => IsV4 || Policy is not null || AccessKey is not null || Signature is not null;
 
-    /// <summary>Verifies that the signature fields are either complete or all absent.</summary>
+    /// <summary>Verifies that the form has either all required signature fields or none of them.</summary>
     /// <exception cref="S3Exception">
-    /// AccessDenied for an unsigned policy. InvalidToken for a token without a signature. InvalidArgument for a missing field or an
+    /// AccessDenied for an unsigned policy. InvalidToken for a session token in an unsigned form. InvalidArgument for a missing field or an
     /// unsupported algorithm. InvalidRequest if the form uses SigV2 and SigV2 is disabled.
     /// </exception>
     public FormSignature Validate(SignatureV2Mode signatureV2)

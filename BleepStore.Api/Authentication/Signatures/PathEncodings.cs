@@ -5,8 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Generates equivalent percent-encodings of a path (RFC 3986). SigV2 signs the path as the client encoded it, but a proxy may re-encode it. All
-/// variants identify the same key because <c>%</c>, <c>?</c> and <c>#</c> are always escaped.
+/// Generates equivalent percent-encodings of a path (RFC 3986). SigV2 signs the path as the client encoded it, but a proxy may re-encode
+/// the path. All generated encodings identify the same object key, because <c>%</c>, <c>?</c> and <c>#</c> are always escaped.
 /// </summary>
 internal static class PathEncodings
 {

@@ -28,15 +28,16 @@ internal readonly record struct PayloadDeclaration
     public required string Text { get; init; }
 
     /// <summary>
-    /// Returns true if the header may be omitted from the signed header list. This is true only for an <c>x-amz-content-sha256</c> header
-    /// whose value is not <c>STREAMING-*</c>. The signature still covers the value, because the value is part of the canonical request.
+    /// Returns true if an <c>x-amz-*</c> header may be omitted from the signed header list. Only <c>x-amz-content-sha256</c> may be
+    /// omitted, because its value is part of the canonical request anyway. If the value is <c>STREAMING-*</c>, however, the header is
+    /// required in the list.
     /// </summary>
     public static bool NeedsNoSignature(KeyValuePair<string, StringValues> header)
         => header.Key.Equals(HeaderName, StringComparison.OrdinalIgnoreCase)
             && header.Value.ToString() is not (StreamingSigned or StreamingSignedTrailer or StreamingUnsignedTrailer);
 
-    /// <summary>Reads the value for a request that has a SigV4 Authorization header. Such a request must send the value.</summary>
-    /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is missing or not allowed.</exception>
+    /// <summary>Reads <c>x-amz-content-sha256</c>, which is required in a request with a SigV4 Authorization header.</summary>
+    /// <exception cref="S3Exception">InvalidArgument if the value is unknown. InvalidRequest if it is missing or not allowed.</exception>
     public static PayloadDeclaration ForSignedHeader(IncomingRequest request)
         => Validate(request, Find(request, isPresigned: false)
             ?? throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Missing required header for this request: x-amz-content-sha256")));

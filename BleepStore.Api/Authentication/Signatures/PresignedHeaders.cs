@@ -5,14 +5,14 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
-/// Copies ("promotes") query parameters of a presigned URL into the request headers. SDKs move signed headers into the query so that the
-/// client that uses the URL does not have to send them. Signature verification, routing, policies and handlers treat promoted parameters as
-/// ordinary headers.
+/// Copies ("promotes") query parameters of a presigned URL into the request headers. When an SDK presigns a URL, it moves signed headers
+/// into the query string, so the URL works without those headers. Signature verification, routing, policies and handlers treat promoted
+/// parameters as ordinary headers.
 /// </summary>
 internal static class PresignedHeaders
 {
-    // Query parameters with these names are promoted, that is, treated as request headers. So are x-amz-* parameters and any parameter that
-    // is listed as a signed header.
+    // A query parameter is promoted if its name is in this set, starts with x-amz-, or is listed in X-Amz-SignedHeaders. The next two sets
+    // define the exceptions.
     private static readonly FrozenSet<string> StandardHeaders = FrozenSet.ToFrozenSet(
     [
         "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-MD5", "Content-Type", "Expires", "If-Match",
@@ -50,9 +50,9 @@ internal static class PresignedHeaders
         HashSet<string>? added = null;
         foreach (var parameter in query.Parameters)
         {
-            // A header and a query parameter can have the same name. A signed header takes precedence over the parameter. An unsigned
-            // header is replaced, because it must not override a signed parameter. However, an unsigned x-amz-* header is kept, so that
-            // signature verification can reject the request.
+            // A header and a query parameter can have the same name. In a SigV2 request, the header is always kept. In a SigV4 request, a
+            // signed header is kept. An unsigned x-amz-* header is also kept, so that signature verification can reject the request. Any
+            // other unsigned header is replaced, because it must not override the parameter, which is signed.
             var isSigned = IsListed(signed, parameter.Name);
             if (!(isSigned ? !ExcludedHeaders.Contains(parameter.Name) : IsHeader(parameter.Name) && !SignedOnlyHeaders.Contains(parameter.Name))
                 || (signed is null && parameter.Name == "Expires")

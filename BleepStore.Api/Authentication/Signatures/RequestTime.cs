@@ -21,7 +21,7 @@ internal static class RequestTime
     public static bool TryParseBasic(ReadOnlySpan<char> text, out DateTimeOffset time) => DateTimeOffset.TryParseExact(
         text, Basic, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out time);
 
-    /// <summary>Parses HTTP dates, RFC 822 offsets and ISO 8601 basic format. Rejects times before 1970.</summary>
+    /// <summary>Parses an HTTP date, an RFC 822 date with a UTC offset, or ISO 8601 basic format. Rejects times before 1970.</summary>
     public static bool TryParseHttp(ReadOnlySpan<char> text, out DateTimeOffset time)
     {
         const DateTimeStyles styles = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal | DateTimeStyles.AllowInnerWhite;

@@ -4,12 +4,13 @@ using BleepStore.Api.Server.RootKeys;
 
 namespace BleepStore.Api.Authentication.Signatures;
 
-/// <summary>The root key, or data wrapped by it, cannot be used. The message is intended for the operator.</summary>
+/// <summary>The root key is unusable or cannot decrypt the data. The message is intended for the operator.</summary>
 internal sealed class RootKeyException(string message, Exception? innerException = null) : Exception(message, innerException);
 
 /// <summary>
 /// The AES-256-GCM key that wraps (encrypts) all secrets and data keys at rest. This class also holds the previous root keys, which are
-/// used only for unwrapping. Key material is exported only by <see cref="ToHex"/>, for example to <see cref="RootKeyFile"/>. Thread-safe.
+/// used only for unwrapping. Only <see cref="ToHex"/> exposes the key bytes, for example so that <see cref="RootKeyFile"/> can save them.
+/// Thread-safe.
 /// </summary>
 internal sealed class RootKey
 {
@@ -39,7 +40,7 @@ internal sealed class RootKey
 
     /// <summary>Parses 64 hex digits, ignoring surrounding whitespace.</summary>
     /// <param name="source">The origin of the key, for error messages.</param>
-    /// <exception cref="RootKeyException">The text is invalid. The message does not include it.</exception>
+    /// <exception cref="RootKeyException">The text is not a valid key. The error message never includes the text.</exception>
     public static RootKey Parse(string text, string source)
     {
         var digits = text.AsSpan().Trim();

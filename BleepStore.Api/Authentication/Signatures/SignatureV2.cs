@@ -9,8 +9,11 @@ namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>The parsed, unverified fields of a SigV2 signature.</summary>
 /// <param name="Signature">The signature as sent: Base64 of an HMAC-SHA1.</param>
-/// <param name="DateLine">The fourth line of the string to sign: the expiry of a presigned URL, the Date header, or nothing.</param>
-/// <param name="IsPresigned">True when the claim came from the query string.</param>
+/// <param name="DateLine">
+/// The fourth line of the string to sign. For a presigned URL, this is the Expires parameter. For other requests, it is the Date header, or
+/// empty if the request has an x-amz-date header.
+/// </param>
+/// <param name="IsPresigned">True if the signature is in the query string.</param>
 internal readonly record struct SignatureV2Claim(string AccessKey, string Signature, string DateLine, bool IsPresigned);
 
 /// <summary>Parses and verifies legacy Signature Version 2. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTAuthentication.html</summary>
@@ -53,7 +56,7 @@ internal static class SignatureV2
         return new SignatureV2Claim(text[..colon].ToString(), text[(colon + 1)..].ToString(), dateLine, IsPresigned: false);
     }
 
-    /// <summary>Reads the three parameters of a presigned URL.</summary>
+    /// <summary>Reads the AWSAccessKeyId, Signature and Expires parameters of a presigned URL.</summary>
     /// <exception cref="S3Exception">AccessDenied: a parameter is missing or duplicated, or the URL has expired.</exception>
     public static SignatureV2Claim ParseQuery(IncomingRequest request, DateTimeOffset now)
     {

@@ -29,8 +29,8 @@ internal static class SignatureV4
             .With("CanonicalRequestBytes", SpacedHex(canonical.Written)));
     }
 
-    // Tries other forms of the request that the client may have signed: with the host name that it used before a proxy rewrote it, and with
-    // other encodings of the header values.
+    // The client may have signed a slightly different canonical request: a proxy may have rewritten the Host header, or the client may use
+    // another character encoding for header values. This method tries those variants.
     private static bool MatchesOtherForm(
         IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, ReadOnlySpan<byte> signingKey, ReadOnlySpan<byte> canonicalRequest)
     {

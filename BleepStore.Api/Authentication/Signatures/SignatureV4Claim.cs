@@ -16,7 +16,7 @@ internal readonly record struct SignatureV4Claim
     /// <summary>The time of signing in ISO 8601 basic format: the second line of the string to sign.</summary>
     public required ReadOnlyMemory<char> AmzDate { get; init; }
 
-    /// <summary>True when the claim came from the query string.</summary>
+    /// <summary>True if the signature is in the query string.</summary>
     public required bool IsPresigned { get; init; }
 }
 
@@ -33,7 +33,7 @@ internal readonly record struct CredentialScope
 {
     public const string Service = "s3";
 
-    /// <summary>An expected region that matches every scope.</summary>
+    /// <summary>Pass this value as the expected region to accept any region.</summary>
     public const string AnyRegion = "*";
 
     private const string Terminator = "aws4_request";

@@ -13,7 +13,7 @@ internal static class SignatureV4Header
     public static SignatureV4Claim Parse(IncomingRequest request, string region, DateTimeOffset now)
         => ParseAny(request, region, now);
 
-    /// <summary>Parses the header of an IAM or STS request without validating the service or region.</summary>
+    /// <summary>Parses the header of a Query API (IAM or STS) request without validating the service or region.</summary>
     /// <exception cref="S3Exception">AuthorizationHeaderMalformed, AccessDenied (no valid date), or RequestTimeTooSkewed.</exception>
     public static SignatureV4Claim ParseQuery(IncomingRequest request, DateTimeOffset now)
         => ParseAny(request, region: null, now);

@@ -17,7 +17,7 @@ internal static class SignedHeaderList
         "x-amz-sdk-checksum-algorithm", "x-amz-storage-class", "x-amz-tagging", "x-amz-trailer", "x-amz-user-agent",
     ]).GetAlternateLookup<ReadOnlySpan<char>>();
 
-    /// <summary>The header name as a string, without an allocation for the common ones.</summary>
+    /// <summary>Converts a header name to a string. Does not allocate for common names.</summary>
     public static string NameOf(ReadOnlySpan<char> name) => KnownNames.TryGetValue(name, out var known) ? known : name.ToString();
 
     /// <summary>Throws if the list is malformed or incomplete.</summary>
@@ -47,8 +47,8 @@ internal static class SignedHeaderList
 
         if (missing is not null)
         {
-            // The error lists the unsigned headers. For a presigned URL, S3 leaves x-amz-content-sha256 out of that list. Do the same,
-            // unless the list would then be empty.
+            // The error names the unsigned headers. For a presigned URL, omit x-amz-content-sha256 as S3 does, unless it is the only
+            // unsigned header.
             if (isPresigned && missing.Count > 1)
             {
                 missing.Remove(PayloadDeclaration.HeaderName);

@@ -7,7 +7,7 @@ namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>
 /// Caches derived signing keys, which cost four HMACs each. Holds two generations of about <paramref name="capacity"/> keys each. When the
-/// newer generation is full, the older one is dropped. Changing a secret invalidates its entries.
+/// newer generation is full, the older one is dropped. A cached signing key is not used after its secret key changes.
 /// </summary>
 internal sealed class SigningKeyCache(int capacity = 4096)
 {

@@ -10,7 +10,10 @@ namespace BleepStore.Api.Authentication.Signatures;
 /// </summary>
 /// <param name="AccessKey">The long-term access key.</param>
 /// <param name="CreatedAt">When the secret was set.</param>
-/// <param name="Fingerprint">A hash of the secret and <paramref name="CreatedAt"/>, so that restoring an old secret does not revive its sessions.</param>
+/// <param name="Fingerprint">
+/// A hash of the secret and <paramref name="CreatedAt"/>. The hash includes the time so that old sessions stay invalid if the secret is
+/// changed and later changed back.
+/// </param>
 internal sealed record SourceKey(string AccessKey, DateTimeOffset CreatedAt, string Fingerprint)
 {
     private const int FingerprintBytes = 12;

@@ -8,8 +8,8 @@ internal sealed partial class VerifiedRequest
     public sealed partial class Verifier
     {
         /// <summary>
-        /// Authenticates an IAM or STS request and identifies the service from its credential scope. The signature covers the body. Any region is
-        /// accepted because these services are global.
+        /// Authenticates a Query API (IAM or STS) request and identifies the service from its credential scope. The signature covers the
+        /// body. Any region is accepted because these services are global.
         /// </summary>
         /// <param name="body">The complete request body.</param>
         /// <exception cref="S3Exception">Authentication failed.</exception>

@@ -11,7 +11,7 @@ internal sealed partial class VerifiedRequest
     /// <summary>Authenticates requests and throws AWS-compatible errors. This is the only way to create a <see cref="VerifiedRequest"/>. Thread-safe.</summary>
     public sealed partial class Verifier(ICredentialLookup credentials, AuthOptions options, TimeProvider time)
     {
-        // A form upload signs its policy, not the file content.
+        // The signature of a form upload covers the POST policy, not the file content.
         private static readonly PayloadMode FormPayload = new PayloadMode.Unsigned();
         private const string SessionTokenName = "x-amz-security-token";
 
@@ -133,10 +133,10 @@ internal sealed partial class VerifiedRequest
         }
 
         /// <summary>
-        /// Creates a GET request with the same caller as an authenticated request. For example, a request that downloads many objects uses
-        /// this method once for each object.
+        /// Derives a GET request for another bucket or object from an authenticated request. The new request has the same caller. For
+        /// example, an archive download derives one request per object and authorizes each one separately.
         /// </summary>
-        /// <param name="request">The authenticated multi-object request.</param>
+        /// <param name="request">The original, authenticated request.</param>
         public static VerifiedRequest ForObject(VerifiedRequest request, string? bucket, string? key, S3Query? query = null) => new(
             request.Incoming with { Method = HttpMethods.Get, Query = query ?? S3Query.Empty, Bucket = bucket, Key = key, Body = Stream.Null, ContentLength = 0 },
             request.Caller,
@@ -148,8 +148,8 @@ internal sealed partial class VerifiedRequest
         {
             SignedHeaderList.Check(request, claim.SignedHeaders.Span, claim.IsPresigned);
 
-            // The signed headers are checked before x-amz-content-sha256 is parsed. If that header fails both checks, the error therefore
-            // says that it is unsigned.
+            // For a presigned URL, parse x-amz-content-sha256 only after checking the signed header list. If x-amz-content-sha256 is both
+            // unsigned and invalid, the client then gets the error for an unsigned header.
             var declared = payload ?? PayloadDeclaration.ForPresigned(request);
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = GetSigningKey(credential, claim.Credential);
@@ -167,8 +167,8 @@ internal sealed partial class VerifiedRequest
             SignatureV2.Check(request, claim, credential.Secret);
             var payload = PayloadDeclaration.ForV2OrAnonymous(request, claim.IsPresigned);
 
-            // The configuration may disallow SigV2 Authorization headers. This check comes after signature verification, so that an invalid
-            // signature gets the same error as in the AWS regions that still support SigV2.
+            // SigV2 Authorization headers are accepted only if auth.signature_v2 is "all". Check this after verifying the signature, so
+            // that an invalid signature gets SignatureDoesNotMatch, as it does in the AWS regions that support SigV2.
             if (!claim.IsPresigned && options.SignatureV2 != SignatureV2Mode.All)
             {
                 throw AuthMechanisms.NotSupported();
@@ -187,8 +187,8 @@ internal sealed partial class VerifiedRequest
                 throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey));
             }
 
-            // Checking the listen address at startup is not enough to protect the default secret, because a reverse proxy can expose a
-            // loopback listener to remote clients.
+            // The default secret is publicly known, so check the client address on every request. Checking the listen address at startup is
+            // not enough, because a reverse proxy can expose a loopback listener to remote clients.
             if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && (request.RemoteAddress is null || !IPAddress.IsLoopback(request.RemoteAddress)))
             {
                 throw new S3Exception(S3Errors.AccessDenied.WithMessage(

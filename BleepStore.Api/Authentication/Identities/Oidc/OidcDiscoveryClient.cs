@@ -7,9 +7,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// Fetches a provider's discovery document and JWKS (https://openid.net/specs/openid-connect-discovery-1_0.html). Unauthenticated clients
-/// can trigger a fetch. To prevent SSRF, this class contacts only registered or configured providers, follows no redirects, limits
-/// size and time, and connects to private addresses only if the operator allows it.
+/// Fetches an OIDC provider's discovery document and JWKS (https://openid.net/specs/openid-connect-discovery-1_0.html). Unauthenticated
+/// clients can trigger a fetch. To prevent SSRF, this class contacts only registered or configured providers, follows no redirects, limits
+/// the response size and duration, and connects to private addresses only if the operator allows it.
 /// </summary>
 internal sealed class OidcDiscoveryClient(OidcSettings settings)
 {
@@ -79,8 +79,8 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
             throw WebIdentityException.NoKeys($"{(request.Method == HttpMethod.Get ? "jwks_uri" : "token_endpoint")} must use HTTPS or have the same origin as the provider URL.");
         }
 
-        // A cross-origin endpoint is chosen by the provider, not the operator, so its host must have a public address or be listed as
-        // trusted.
+        // Providers in the root account may use private addresses, because the operator chose their URLs. An endpoint on another origin is
+        // chosen by the provider, so its host must have a public address or be listed in TrustedHosts.
         var allowPrivateAddresses = accountId == settings.RootAccountId && !isCrossOrigin;
         using var handler = new SocketsHttpHandler
         {

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// OpenID Connect provider identifiers. Tokens use the full URL; ARNs and condition keys omit the scheme. See
-/// https://docs.aws.amazon.com/IAM/latest/UserGuide/id_roles_providers_create_oidc.html
+/// Parses the URLs and ARNs of OpenID Connect providers. A token contains the provider's full URL. ARNs and condition keys contain the URL
+/// without its scheme. See https://docs.aws.amazon.com/IAM/latest/UserGuide/id_roles_providers_create_oidc.html
 /// </summary>
 internal static partial class OidcNames
 {

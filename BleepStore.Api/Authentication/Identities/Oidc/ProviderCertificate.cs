@@ -4,14 +4,18 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>Validates a provider's TLS certificate against the system CAs, falling back to the registered thumbprints as AWS does.</summary>
+/// <summary>
+/// Validates an OIDC provider's TLS certificate as AWS does. The certificate must chain to a system CA or to a certificate whose thumbprint
+/// is registered for the provider.
+/// </summary>
 internal static class ProviderCertificate
 {
     public static bool IsValid(X509Certificate? certificate, X509Chain? presented, SslPolicyErrors errors, ImmutableArray<string> thumbprints)
         => errors == SslPolicyErrors.None
             || (errors == SslPolicyErrors.RemoteCertificateChainErrors && certificate is X509Certificate2 server && ChainsToThumbprint(server, presented, thumbprints));
 
-    // Build the chain before matching thumbprints, because a server can send unrelated certificates.
+    // Compare the thumbprints only with certificates in the verified chain. An attacker's server could also send a certificate that has a
+    // registered thumbprint but did not sign the server's certificate.
     private static bool ChainsToThumbprint(X509Certificate2 server, X509Chain? presented, ImmutableArray<string> thumbprints)
     {
         using var chain = new X509Chain();

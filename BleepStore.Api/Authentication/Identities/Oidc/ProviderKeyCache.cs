@@ -4,8 +4,8 @@ using Microsoft.IdentityModel.Tokens;
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
 /// <summary>
-/// A thread-safe cache of one provider's signing keys. Keys are fetched on first use, after an hour, and when a token names an unknown key
-/// ID. Fetches are limited to a burst of five, then one every ten seconds.
+/// A thread-safe cache of one OIDC provider's signing keys. Keys are fetched on first use, after an hour, and when a token names an unknown
+/// key ID. Fetches are limited to a burst of five, then one every ten seconds.
 /// </summary>
 internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> fetch, TimeProvider time) : IDisposable
 {
@@ -17,7 +17,8 @@ internal sealed class ProviderKeyCache(Func<Task<ImmutableArray<SecurityKey>>> f
     private readonly SemaphoreSlim _fetchLock = new(initialCount: 1, maxCount: 1);
     private Fetched? _last;
 
-    // Not ImmutableArray<SecurityKey>: a struct field would make the runtime load SecurityKey's assembly at startup.
+    // Do not change the type to ImmutableArray<SecurityKey>. That type is a struct, so the runtime would load the assembly that defines
+    // SecurityKey at startup.
     private IReadOnlyList<SecurityKey> _cachedKeys = [];
     private DateTimeOffset _cachedAt;
     private double _tokens = MaxBurst;

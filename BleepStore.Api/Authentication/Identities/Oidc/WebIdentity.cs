@@ -3,7 +3,9 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Authentication.Identities.Oidc;
 
-/// <summary>An identity verified by an OIDC provider, exposed to policies through condition keys such as <c>idp.example.com:sub</c>.</summary>
+/// <summary>
+/// An identity that an OIDC provider has verified. Policies read its claims through condition keys such as <c>idp.example.com:sub</c>.
+/// </summary>
 /// <param name="Provider">ARN of the provider.</param>
 /// <param name="ProviderName">The provider URL without its scheme.</param>
 /// <param name="Claims">The token's claims by name.</param>
@@ -16,7 +18,7 @@ internal sealed record WebIdentity(string Provider, string ProviderName, FrozenD
 
     public string Subject => Claims["sub"][0];
 
-    /// <summary>Returns the values of a condition key, or an empty array if it does not match a claim.</summary>
+    /// <summary>Returns the values of a condition key, or an empty array if the key does not refer to a claim.</summary>
     public ImmutableArray<string> Find(string key)
         => key == "aws:federatedprovider" ? [Provider]
             : key.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase) && Claims.TryGetValue(key[Prefix.Length..], out var values) ? values

@@ -76,7 +76,10 @@ internal sealed class WebIdentityToken
         }
     }
 
-    /// <summary>Validates the audience and returns the claims for policy evaluation. <c>aud</c> contains only the matching client IDs.</summary>
+    /// <summary>
+    /// Validates the audience and returns the claims for policy evaluation. In the result, <c>aud</c> contains only the token's audiences
+    /// that are registered client IDs.
+    /// </summary>
     /// <param name="clientIds">The provider's registered client IDs.</param>
     /// <exception cref="WebIdentityException">No audience matches, or <c>aud</c> or <c>sub</c> is missing.</exception>
     public FrozenDictionary<string, ImmutableArray<string>> ClaimsFor(ImmutableArray<string> clientIds)

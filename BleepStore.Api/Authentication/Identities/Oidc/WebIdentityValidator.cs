@@ -9,7 +9,8 @@ namespace BleepStore.Api.Authentication.Identities.Oidc;
 /// <summary>Validates OpenID Connect ID tokens (https://openid.net/specs/openid-connect-core-1_0.html#IDTokenValidation). Thread-safe.</summary>
 internal sealed class WebIdentityValidator(OidcDiscoveryClient documents, TimeProvider time)
 {
-    // Bounds the cache when providers are repeatedly created and deleted. The cache is cleared when full.
+    // Keeps the signing key cache from growing without limit when providers are repeatedly created and deleted. The cache is cleared when
+    // full.
     private const int MaxProviders = 1000;
 
     /// <summary>The allowed clock skew: https://docs.aws.amazon.com/IAM/latest/UserGuide/id_roles_providers_oidc.html</summary>
