@@ -8,9 +8,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// Evaluates access for all callers. An explicit deny always wins. Same-account access must be allowed by either the caller's identity
-/// policies or the resource's policy. Cross-account access must be allowed by both the caller's account and the resource's policy or ACL.
-/// The default is deny. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/how-s3-evaluates-access-control.html
+/// Decides whether a caller may perform an action. An explicit deny always wins. Same-account access must be allowed by either the caller's
+/// identity policies or the resource's policy. Cross-account access must be allowed by both the caller's account and the resource's policy
+/// or ACL. The default is deny. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/how-s3-evaluates-access-control.html
 /// </summary>
 internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion region, TimeProvider time)
 {
@@ -22,7 +22,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             : EvaluatePoliciesAsync(request, access, cancellationToken);
     }
 
-    /// <summary>Returns true if no policy applies, which enables a fast path that checks only ownership and ACLs.</summary>
+    /// <summary>Returns true if no policy applies to the request. In that case, only ownership and ACLs need to be checked.</summary>
     public static bool HasNoPolicy(Caller caller, BucketAccess access)
         => access.Policy is null && caller is not Caller.Account { HasFullAccountAccess: false };
 
@@ -59,7 +59,7 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         var isOwnerAccount = BelongsToAccount(request.Caller, request.Bucket?.OwnerId);
         if (decision == PolicyDecision.Deny)
         {
-            // The owning account's root can always manage the bucket policy, so it cannot be locked out.
+            // The owning account's root can always manage the bucket policy, so a bad policy cannot lock the account out.
             var isLockoutRecovery = isOwnerAccount && request.Caller is Caller.Account { HasFullAccountAccess: true }
                 && policyRequest.Action is "s3:GetBucketPolicy" or "s3:PutBucketPolicy" or "s3:DeleteBucketPolicy";
             return isLockoutRecovery ? PolicyDecision.None : PolicyDecision.Deny;
@@ -85,13 +85,13 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
 
         if (request.Requirement.AppliesToNewObject)
         {
-            // The writer owns the new object, so an allow from either the identity policy or the bucket policy is enough. An anonymous
+            // The caller will own the new object, so an allow from either the identity policy or the bucket policy is enough. An anonymous
             // caller has no identity policy and needs an allow from the bucket policy or a WRITE grant in the ACL.
             return identityDecision == PolicyDecision.Allow || bucketDecision == PolicyDecision.Allow
                 || (request.Caller is Caller.Anonymous && IsGrantedByAcl(request.WithRequirement(request.Requirement with { Permission = AclPermission.Write }), bucket, access));
         }
 
-        // A bucket policy can deny access to objects owned by other accounts, but cannot grant it.
+        // A bucket policy can grant access only to objects that the bucket owner owns. It can deny access to any object.
         var owner = OwnerOf(request, bucket, access);
         var allowedByPolicy = owner == bucket.OwnerId ? bucketDecision : PolicyDecision.None;
         if (BelongsToAccount(request.Caller, owner))

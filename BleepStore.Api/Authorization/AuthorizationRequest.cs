@@ -11,7 +11,7 @@ namespace BleepStore.Api.Authorization;
 internal readonly record struct AuthorizationRequest(
     VerifiedRequest Request, S3OperationDefinition Definition, AccessRequirement Requirement, BucketRecord? Bucket, ObjectRecord? Object)
 {
-    /// <summary>The request body, if it was read for policy conditions.</summary>
+    /// <summary>The request body. Empty unless it was read to evaluate policy conditions.</summary>
     public ReadOnlyMemory<byte> Document { get; init; }
 
     /// <summary>True to check whether the caller may also overwrite or delete objects that other accounts own. A bucket ACL cannot grant that permission.</summary>

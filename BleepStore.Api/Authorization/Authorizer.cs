@@ -10,8 +10,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// Loads the records that an operation needs and checks each permission with <see cref="AccessRules"/>. The handler receives the same records, so it
-/// acts on exactly what was authorized.
+/// Loads the records that an operation needs and checks each permission with <see cref="AccessRules"/>. The operation's handler receives
+/// the same bucket and object records, so it acts on exactly what was authorized.
 /// </summary>
 internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 {
@@ -90,17 +90,17 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
     }
 
     /// <summary>
-    /// Checks an additional permission on an authorized bucket, such as for one object key in a DeleteObjects request. If the bucket no longer exists,
-    /// pass null to evaluate only the caller's own policies.
+    /// Checks an additional permission after a request has been authorized. For example, DeleteObjects calls this method for each object
+    /// key. If the bucket no longer exists, pass null as <paramref name="bucket"/> to evaluate only the caller's own policies.
     /// </summary>
     public ValueTask<bool> IsAllowedAsync(
         VerifiedRequest request, S3OperationDefinition definition, AccessRequirement requirement, BucketRecord? bucket, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(new AuthorizationRequest(request, definition, requirement, bucket, Object: null), cancellationToken);
 
     /// <summary>
-    /// Returns the caller's account ID if the caller may overwrite or delete only objects that this account owns. Returns null if there is
-    /// no such limit. The limit applies when the caller's write access comes only from a WRITE grant in the bucket ACL, because that grant
-    /// does not cover other accounts' objects. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
+    /// Returns the account that must own an object for the caller to overwrite or delete it, or null if any owner is allowed. A WRITE grant
+    /// in the bucket ACL does not cover other accounts' objects. If that grant is the caller's only write permission, the result is the
+    /// caller's own account ID. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
     /// </summary>
     public ValueTask<string?> FindRequiredOwnerAsync(
         VerifiedRequest request, S3OperationDefinition definition, AccessRequirement requirement, BucketRecord bucket, CancellationToken cancellationToken)
@@ -130,7 +130,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
     /// <summary>Checks the permission and any additional permissions that the request headers require.</summary>
     private async ValueTask<bool> IsAllowedAsync(AuthorizationRequest check, CancellationToken cancellationToken)
     {
-        // The handler authorizes each object key separately.
+        // For an operation such as DeleteObjects, the handler authorizes each object key separately.
         if (check.Requirement.IsPerKey)
         {
             return true;

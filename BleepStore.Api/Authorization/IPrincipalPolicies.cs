@@ -12,8 +12,7 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
     public static readonly PrincipalPolicies None = new([]);
 
     /// <summary>
-    /// The access key's own policy, if any. An action that this policy does not allow is denied, even if a resource policy allows the
-    /// action.
+    /// The policy attached to the access key, if any. This policy must allow the action, even if a resource policy already allows it.
     /// </summary>
     public PolicyDocument? Key { get; init; }
 
@@ -34,7 +33,10 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
         };
     }
 
-    /// <summary>Returns true if session policies are absent or allow the action. Session policies also limit resource-based grants.</summary>
+    /// <summary>
+    /// Returns true if session policies are absent or allow the action. This check is separate from <see cref="Decide"/>, because session
+    /// policies also limit the access that a resource policy grants.
+    /// </summary>
     public bool IsWithinSession(PolicyRequest request) => Session is not { } session || Strongest(session, request) == PolicyDecision.Allow;
 
     private static PolicyDecision Strongest(ImmutableArray<PolicyDocument> documents, PolicyRequest request)
@@ -51,8 +53,8 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
 }
 
 /// <summary>
-/// Provides policies for callers other than account roots. Called for every decision, so implementations should cache policies. A policy
-/// change must still apply to the next request. Implementations must be thread-safe.
+/// Provides the policies of callers that do not have full access to their account. It is called for every authorization decision, so
+/// implementations should cache policies. A policy change must still apply to the next request. Implementations must be thread-safe.
 /// </summary>
 internal interface IPrincipalPolicies
 {

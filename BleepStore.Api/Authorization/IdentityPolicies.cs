@@ -9,8 +9,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// Loads the policies of users, roles and sessions. Identity records are read from the metadata store's cache for every decision, so
-/// changes apply immediately. Compiled policies are cached per record instance.
+/// Loads the policies of users, roles and sessions. Identity records are read from the metadata store's cache for every authorization
+/// decision, so changes apply immediately. A compiled policy is reused as long as the metadata store returns the same record object.
 /// </summary>
 internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPolicies
 {

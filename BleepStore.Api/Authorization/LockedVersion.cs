@@ -11,7 +11,9 @@ internal static class LockedVersion
     public static readonly ImmutableArray<S3Error> Errors =
         [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion];
 
-    /// <summary>Returns the required permission. The action is the same whether or not the request specifies a version.</summary>
+    /// <summary>
+    /// Returns the required permission. Unlike GetObject, these operations use the same IAM action with and without a version ID.
+    /// </summary>
     public static AccessRequirement GetRequirement(string action, IncomingRequest request)
         => Requests.AccessRequirement.OnObject(action, permission: null, request) with { VersionId = request.Query[ObjectVersions.Parameter] };
 

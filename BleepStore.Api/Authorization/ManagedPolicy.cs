@@ -31,7 +31,7 @@ internal sealed record ManagedPolicy(string Arn, string Name, string Id, string 
     /// <summary>The number of identities that the policy is attached to.</summary>
     public int Attachments { get; init; }
 
-    /// <summary>The number of the version that is in effect.</summary>
+    /// <summary>The version number of the default version, which is the one in effect.</summary>
     public int DefaultVersion { get; init; } = 1;
 
     /// <summary>All versions, in no particular order.</summary>

@@ -12,8 +12,8 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Authorization;
 
 /// <summary>
-/// Resolves a request's condition keys (https://docs.aws.amazon.com/AmazonS3/latest/userguide/amazon-s3-policy-keys.html). Each key has a fixed
-/// source, so clients cannot spoof server-determined values.
+/// Resolves a request's condition keys (https://docs.aws.amazon.com/AmazonS3/latest/userguide/amazon-s3-policy-keys.html). Each key is read
+/// from one fixed source, so a client cannot override a value such as <c>aws:SourceIp</c> with a header or query parameter.
 /// </summary>
 internal sealed class RequestConditionKeys(AuthorizationRequest authorization, StoreRegion region, DateTimeOffset now) : IConditionKeys
 {
@@ -72,7 +72,7 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
     {
         "s3:prefix" when authorization.Requirement.ListedKey is { } listed => listed,
 
-        // List parameters apply only to requests without an object key.
+        // These parameters belong to the List operations, so ignore them if the request names an object.
         "s3:prefix" or "s3:delimiter" or "s3:max-keys" => authorization.Requirement.Key is null && _request.Key is null ? _request.Query[key[3..]] : null,
         "s3:versionid" => authorization.Requirement.VersionId,
         "s3:resourceaccount" => authorization.Bucket is { } bucket ? AccountNumber.Of(bucket.OwnerId) : null,
@@ -100,7 +100,7 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
         return _requestTags ??= ReadRequestTags();
     }
 
-    // The handler rejects malformed tags after authorization.
+    // Malformed tags count as no tags during authorization. The operation's handler rejects them later.
     private ImmutableArray<KeyValuePair<string, string>> ReadRequestTags()
     {
         try

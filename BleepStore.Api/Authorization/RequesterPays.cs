@@ -14,7 +14,9 @@ internal static class RequesterPays
     private const string Header = "x-amz-request-payer";
 
     /// <summary>Returns true if the requester is charged.</summary>
-    /// <param name="isDenied">True if charges apply but the caller is anonymous or has not accepted them.</param>
+    /// <param name="isDenied">
+    /// True if the request must be denied: charges apply, but the caller is anonymous or has not accepted the charges.
+    /// </param>
     public static bool Charges(VerifiedRequest request, AuthorizedRecords authorization, out bool isDenied)
     {
         var isCharged = IsCharged(request.Caller, authorization.Bucket) || IsCharged(request.Caller, authorization.SourceBucket);

@@ -3,14 +3,17 @@ using Amazon.Runtime.CredentialManagement;
 
 namespace BleepStore.Api.CloudCredentials;
 
-/// <summary>Selects an AWS SDK credential provider. Unlike the SDK's default chain, it never falls back to the instance metadata service.</summary>
+/// <summary>
+/// Selects an AWS SDK credential provider. Unlike the SDK's default chain, this class uses the EC2 instance metadata service only when
+/// configured to, never as an automatic fallback.
+/// </summary>
 internal sealed class AwsCredentials
 {
     private readonly IReadOnlyDictionary<string, string> _environment;
     private readonly CredentialProfileStoreChain _profiles;
     private readonly CredentialProfile? _profile;
 
-    /// <summary>Reads the selected profile.</summary>
+    /// <summary>Reads the AWS profile that <c>AWS_PROFILE</c> or <c>AWS_DEFAULT_PROFILE</c> names, or else the default profile.</summary>
     /// <param name="region">The configured region, if any.</param>
     /// <exception cref="CloudCredentialsException">The profile is missing or unreadable.</exception>
     public AwsCredentials(string? region, IReadOnlyDictionary<string, string> environment)
@@ -47,7 +50,7 @@ internal sealed class AwsCredentials
             : sessionToken is null ? new BasicAWSCredentials(accessKey.Trim(), secretKey.Trim())
             : new SessionAWSCredentials(accessKey.Trim(), secretKey.Trim(), sessionToken.Trim());
 
-    /// <summary>Returns a service's custom endpoint, or null for AWS.</summary>
+    /// <summary>Returns a service's custom endpoint, or null to use the standard AWS endpoint.</summary>
     /// <param name="service">The suffix of <c>AWS_ENDPOINT_URL_*</c>.</param>
     public string? FindEndpoint(string service)
         => _environment.FindVariable("AWS_ENDPOINT_URL_" + service) ?? _environment.FindVariable("AWS_ENDPOINT_URL") ?? _profile?.EndpointUrl;
@@ -108,8 +111,8 @@ internal sealed class AwsCredentials
         private readonly CredentialSource<ImmutableCredentials> _source;
         private AWSCredentials? _provider;
 
-        // The constructor of the instance role provider sends blocking requests. The provider is therefore created through Task.Run, so
-        // that the timeout of CredentialSource also applies to those requests.
+        // The InstanceProfileAWSCredentials constructor blocks on HTTP requests. Create the provider in Task.Run, so that the
+        // CredentialSource timeout also covers the constructor.
         public Renewing(string origin, Func<AWSCredentials> create) => _source = new CredentialSource<ImmutableCredentials>(
             $"AWS credentials for {origin}",
             async token => await (_provider ??= await Task.Run(create, token)).GetCredentialsAsync(),

@@ -9,14 +9,14 @@ using Amazon.SSOOIDC;
 namespace BleepStore.Api.CloudCredentials;
 
 /// <summary>
-/// Gives the AWS SDK's role providers their STS and SSO clients. By default, the providers load those clients by reflection, which fails with
-/// Native AOT, and query the instance metadata service for the region.
+/// Supplies STS and SSO clients to the AWS SDK credential providers that assume a role. By default, those providers load their clients by
+/// reflection, which fails with Native AOT. They also query the instance metadata service for the region.
 /// </summary>
 internal sealed class AwsRoleClients(string? region, string? stsEndpoint)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(8);
 
-    /// <summary>Returns an equivalent provider that uses these clients at every step of a role chain.</summary>
+    /// <summary>Returns an equivalent provider that uses this class's STS and SSO clients for every role in a role chain.</summary>
     public AWSCredentials Bind(AWSCredentials provider)
     {
         switch (provider)
@@ -48,7 +48,7 @@ internal sealed class AwsRoleClients(string? region, string? stsEndpoint)
     private static T Configure<T>(T configuration, RegionEndpoint region)
         where T : ClientConfig
     {
-        // The "auto" mode would query the instance metadata service.
+        // DefaultConfigurationMode.Auto would query the instance metadata service.
         configuration.DefaultConfigurationMode = DefaultConfigurationMode.Standard;
         configuration.RegionEndpoint = region;
         configuration.AuthenticationRegion = region.SystemName;
@@ -79,8 +79,8 @@ internal sealed class AwsRoleClients(string? region, string? stsEndpoint)
     {
         protected override async Task<CredentialsRefreshState> GenerateNewCredentialsAsync()
         {
-            // Give the STS client fixed keys instead of the source provider. If the client had the provider, it could call the provider's
-            // synchronous methods, and those methods use the SDK's default clients.
+            // Give the STS client fixed keys instead of SourceCredentials. Otherwise, the client could call the synchronous methods of
+            // SourceCredentials, which bypass this class and use the SDK's default clients.
             var source = await SourceCredentials.GetCredentialsAsync();
             using var sts = clients.CreateSts(AwsCredentials.FromKeys(source.AccessKey, source.SecretKey, source.UseToken ? source.Token : null)!);
             var assumed = await ((ICoreAmazonSTS)sts).CredentialsFromAssumeRoleAuthenticationAsync(RoleArn, RoleSessionName, Options);
