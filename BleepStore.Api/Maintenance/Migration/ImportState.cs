@@ -5,10 +5,10 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>The metadata import state of a database. It is stored as JSON in a store property.</summary>
+/// <summary>The progress of metadata imports into a database. The database stores this state as JSON in a named property.</summary>
 /// <param name="Baseline">
-/// The creation time of the newest imported export. Exports that were imported after a server first used the database do not count. A
-/// row that is older than this time therefore came from an export and was not written locally.
+/// The creation time of the newest export that was imported before any server ran on the database. A row that is older than this time must
+/// have come from an export, because no server could have written it to this database.
 /// </param>
 /// <param name="Pending">The import that has started but not finished, or null.</param>
 internal sealed record ImportState(DateTimeOffset? Baseline, PendingImport? Pending)
@@ -30,8 +30,8 @@ internal sealed record ImportState(DateTimeOffset? Baseline, PendingImport? Pend
 }
 
 /// <summary>
-/// An unfinished import. To complete it, an export must be at least as new as the one that started it, and must include the same
-/// sections.
+/// An unfinished import. It can be resumed only with an export that is at least as new as the original export and contains all of the
+/// original export's sections.
 /// </summary>
 /// <param name="RunId">A random value that distinguishes concurrent runs.</param>
 internal sealed record PendingImport(string RunId, DateTimeOffset? ExportedAt, string[] Sections);

@@ -6,7 +6,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>A row as it appears in the export and in the database. Either copy may be absent.</summary>
+/// <summary>Two copies of one row: one from the export file and one from the target database. Either copy may be null.</summary>
 internal sealed record RowPair(long Id, string Bucket, SnapshotRow? Exported, SnapshotRow? Stored)
 {
     public object Record => (Exported ?? Stored)!.Record;
@@ -62,14 +62,17 @@ internal sealed class ImportWorkspace : IDisposable
     public List<RowPair> List(SnapshotRowKind kind, string scope)
         => _database.Cached($"{SelectPairs} WHERE kind = ? AND scope = ?").Bind((long)kind).Bind(scope).All(int.MaxValue, ReadPair);
 
-    /// <summary>Sets the row that the database will hold. A pair without a result is not imported, and its stored row, if any, is removed.</summary>
+    /// <summary>
+    /// Sets the row that the target database will hold after the import. If no result is set for a pair, the import skips the exported row
+    /// and removes the stored row.
+    /// </summary>
     public void SetResult(RowPair pair, SnapshotRow result) => _database.Cached("UPDATE entries SET result = ? WHERE rowid = ?").Bind(_encoding.Encode(result)).Bind(pair.Id).Run();
 
-    /// <summary>Lists the results that differ from what is stored, with their encoded sizes.</summary>
+    /// <summary>Lists the rows that the import must add to or change in the target database, with their encoded sizes.</summary>
     public IEnumerable<(ImportedRow Row, int SizeBytes)> ListWrites(SnapshotRowKind kind)
         => Scan("SELECT rowid, bucket, result FROM entries WHERE result IS NOT NULL AND result IS NOT stored AND", kind, ReadChange);
 
-    /// <summary>Lists the stored rows that have no result, with their encoded sizes.</summary>
+    /// <summary>Lists the rows that the import must remove from the target database, with their encoded sizes.</summary>
     public IEnumerable<(ImportedRow Row, int SizeBytes)> ListRemovals(SnapshotRowKind kind)
         => Scan("SELECT rowid, bucket, stored FROM entries WHERE result IS NULL AND stored IS NOT NULL AND", kind, ReadChange);
 
@@ -86,7 +89,9 @@ internal sealed class ImportWorkspace : IDisposable
 
     public bool AreEqual(SnapshotRow left, SnapshotRow right) => _encoding.Encode(left).ToArray().AsSpan().SequenceEqual(_encoding.Encode(right));
 
-    /// <summary>Returns the name under which a segment (one stored piece of object data) is listed in a set.</summary>
+    /// <summary>
+    /// Returns the blob id of a segment (one stored piece of object data) as text, for use in an <see cref="ImportSet"/>.
+    /// </summary>
     public static string NameOf(Segment segment) => string.Create(CultureInfo.InvariantCulture, $"{segment.BlobId:x32}");
 
     public void Dispose() => _database.Dispose();

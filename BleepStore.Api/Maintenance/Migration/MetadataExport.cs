@@ -13,12 +13,14 @@ namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>The options of a metadata export.</summary>
 /// <param name="Sections">The sections to write, or empty for all.</param>
-/// <param name="RootKey">The root key (the store's master encryption key), used to decrypt secrets for the export. Null to omit secrets.</param>
+/// <param name="RootKey">
+/// The store's master encryption key, which decrypts the secrets for the export. If null, the export omits secrets.
+/// </param>
 internal sealed record ExportSettings(IReadOnlyCollection<string> Sections, RootKey? RootKey);
 
 /// <summary>
-/// Writes metadata as JSON with sorted sections and fields. Each entry has descriptive fields for other tools, and a
-/// <c>bleepstore</c> field with the complete record, which is what an import reads.
+/// Writes metadata as JSON with sorted sections and fields. Each entry has a <c>bleepstore</c> field that holds the complete record. An
+/// import reads that field. The entry's other fields are for use by other tools.
 /// </summary>
 internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings settings)
 {
@@ -64,7 +66,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         json.WriteNumber(PrecisionField, PrecisionValue);
         if (settings.RootKey is { } rootKey)
         {
-            // If the importing store has a different root key, it needs this root key to rewrap the encryption keys.
+            // A store with a different root key needs the source's root key to decrypt and re-encrypt the exported encryption keys.
             json.WriteString("root_key", rootKey.ToHex());
         }
 

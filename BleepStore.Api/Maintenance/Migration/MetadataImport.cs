@@ -9,18 +9,18 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>
-/// Imports a metadata export in two phases. The planning phase compares the export, the database and the storage without changing anything.
-/// The apply phase takes many transactions, so the database is marked as incomplete until the last one commits.
-/// To finish an interrupted import, run both phases again.
+/// Imports a metadata export in two phases. The planning phase changes nothing. It compares the export with the database, and checks that
+/// the object data exists in storage. The apply phase takes many transactions, so the database is marked as incomplete until the last one
+/// commits. To finish an interrupted import, run both phases again.
 /// </summary>
 internal sealed class MetadataImport
 {
     private const int RowsPerCommand = 500;
     private const int BytesPerCommand = 512 << 10;
 
-    // RemovalOrder and WriteOrder both list parts before the object that they belong to. On a write, this ensures that an imported version
-    // always has its parts. On a removal, the object goes last. If the import is interrupted, the next run uses the object to find the
-    // remaining parts.
+    // RemovalOrder and WriteOrder both list parts before the object that they belong to. Writing the parts first ensures that an imported
+    // object always has its parts. Removing the parts first ensures that, after an interruption, the next run can still find the remaining
+    // parts through their object.
     private static readonly SnapshotRowKind[] RemovalOrder =
     [
         SnapshotRowKind.Part, SnapshotRowKind.ManifestChunk, SnapshotRowKind.Version, SnapshotRowKind.Upload, SnapshotRowKind.Bucket,
@@ -42,8 +42,10 @@ internal sealed class MetadataImport
     private MetadataImport(IMetadataStore metadata, ImportPlan plan, string? storedState, uint highestBoot, long lastOrder)
         => (_metadata, _plan, _storedState, _highestBoot, _lastOrder) = (metadata, plan, storedState, highestBoot, lastOrder);
 
-    /// <summary>Plans the import and adds its findings to the report. The result may be applied only if the report has no errors.</summary>
-    /// <param name="storage">The store's object data, or null if it cannot be checked.</param>
+    /// <summary>
+    /// Plans the import and adds its findings to the report. Call <see cref="ApplyAsync"/> on the result only if the report has no errors.
+    /// </summary>
+    /// <param name="storage">The storage backend that holds the object data, or null if the object data cannot be checked.</param>
     /// <exception cref="InvalidDataException">The database cannot accept this export.</exception>
     public static async Task<MetadataImport> PlanAsync(
         ExportFile export,
@@ -86,7 +88,7 @@ internal sealed class MetadataImport
     }
 
     /// <summary>Writes the planned changes.</summary>
-    /// <exception cref="InvalidDataException">A server or another import started on the database.</exception>
+    /// <exception cref="InvalidDataException">A server or another import has started to use the database.</exception>
     public async Task ApplyAsync(CancellationToken cancellationToken)
     {
         var (export, now) = (_plan.Export, _plan.Now);
@@ -99,9 +101,9 @@ internal sealed class MetadataImport
             await _metadata.ExecuteAsync(new RemoveStaleRows { Time = now, Rows = batch }, cancellationToken);
         }
 
-        // Versions are sorted by a timestamp (ObjectRecord.Order). Save the newest version's timestamp or the export time
-        // (ImportState.Baseline), whichever is later. Versions that clients write afterward get a higher timestamp, so they count as newer
-        // than every imported version even if this host's clock is behind.
+        // Versions are sorted by a timestamp (ObjectRecord.Order). Versions that clients write after the import must sort as newer than
+        // every imported version, even if this host's clock is behind. To ensure that, save a lower bound for future timestamps: the newest
+        // version's timestamp or the export time (ImportState.Baseline), whichever is later.
         var numbers = new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(Math.Max(_lastOrder, baseline?.UtcTicks ?? 0), LastBucketId: 0));
         foreach (var batch in Batch(WriteOrder.SelectMany(_plan.Workspace.ListWrites).Append((new ImportedRow("", numbers), 0))))
         {
@@ -130,8 +132,8 @@ internal sealed class MetadataImport
             {
                 while (await _metadata.ExecuteAsync(new ExpandDeletedBucket { Time = _plan.Now, BucketId = entry.BucketId }, cancellationToken) > 0)
                 {
-                    // Each call schedules more of the deleted bucket's uploads for deletion. The outer loop reads those entries in a later
-                    // page.
+                    // Each call adds more of the deleted bucket's uploads to the garbage queue. The outer loop reads the new queue entries
+                    // in a later page.
                 }
             }
 

@@ -6,10 +6,10 @@ using BleepStore.Metadata.Snapshots;
 namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>
-/// Plans the import of buckets, object versions and multipart uploads. A version or upload is kept or dropped together with its parts.
-/// It is kept only if all of its data exists.
+/// Plans the import of buckets, object versions and multipart uploads. A version or upload is imported only if all of its data exists. Its
+/// parts are imported or dropped together with it.
 /// </summary>
-/// <param name="isStorageChecked">Whether <see cref="ImportBlobCheck"/> has run.</param>
+/// <param name="isStorageChecked">Whether <see cref="ImportBlobCheck"/> has checked which blobs exist in storage.</param>
 internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked)
 {
     private const string Objects = "objects";
@@ -108,7 +108,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
             return plan.Choose(WithLatestLocations((pair, pair.Exported with { Record = locked })).Row, pair.Stored, name);
         }
 
-        // The export and the database hold different objects as this key's null version. The one written later wins.
+        // The export and the database each hold a different object with this key and the version ID "null". The newer object wins.
         var isExportNewer = exported.Order > stored.Order;
         if ((isExportNewer ? stored : exported).Lock.ForbidsRemoval(plan.Now, bypassesGovernance: false))
         {
@@ -203,7 +203,8 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
             plan.Report.Add(ImportFinding.MissingStoreKey, name);
         }
 
-        // If an entry exists only in the export or only in the database, the side that lacks it may have deleted the entry and its data.
+        // A version or upload that exists on only one side (the export or the database) may have been deleted on the other side. In that
+        // case, its data may be gone from storage too.
         var isOnlyStored = parent.Exported is null && plan.Export.StoreId is not null && plan.Export.Sections.Contains(section);
         var mayBeDeleted = (isOnlyStored && plan.Export.ExportedAt != plan.State.Baseline)
             || (parent.Stored is null && (plan.HasServed || plan.Export.ExportedAt < plan.State.Baseline));

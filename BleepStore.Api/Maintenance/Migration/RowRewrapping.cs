@@ -11,7 +11,7 @@ namespace BleepStore.Api.Maintenance.Migration;
 /// </summary>
 internal static class RowRewrapping
 {
-    /// <summary>Returns the row with its secret wrapped by the target's root key.</summary>
+    /// <summary>Returns the row with its secret encrypted with the target's root key.</summary>
     /// <param name="row">The source row.</param>
     /// <param name="sourceKey">The source's root key.</param>
     /// <param name="targetKey">The target's root key.</param>

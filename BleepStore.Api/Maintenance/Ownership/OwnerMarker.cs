@@ -5,7 +5,8 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>
-/// A value stored in both the metadata database and the storage's owner file (<c>owner.json</c>) to show that the two belong together.
+/// A value that shows that a metadata database and a storage backend belong together. It is stored in the database and in the backend's
+/// owner file (<c>owner.json</c>).
 /// </summary>
 /// <param name="Generation">Increases each time the token is replaced.</param>
 /// <param name="Nonce">A random value that distinguishes tokens when two copies of a database reach the same generation.</param>
@@ -17,7 +18,9 @@ internal sealed record OwnershipToken(long Generation, string? Nonce)
     public static OwnershipToken Create(long generation) => new(generation, RandomNumberGenerator.GetHexString(16, lowercase: true));
 }
 
-/// <summary>Identifies a database independently of its contents, so that a copy has a different identity.</summary>
+/// <summary>
+/// Identifies a metadata database. The identity is not part of the database's contents, so a copy has a different identity.
+/// </summary>
 /// <param name="Id">
 /// The database instance ID. A copy of the database has a different ID, but a failover does not change it. Null if the database is embedded
 /// and object data is stored locally.
@@ -27,10 +30,10 @@ internal sealed record DatabaseIdentity(string? Id, string? Path);
 
 /// <summary>The contents of the storage's owner file.</summary>
 /// <param name="Slot">The name of the entry in the <see cref="OwnershipLedger"/> that tracks this storage.</param>
-/// <param name="Storage">Where the storage was located when the file was written.</param>
+/// <param name="Storage">The path or URL of the storage at the time that the file was written.</param>
 internal sealed record OwnerMarker(string Slot, OwnershipToken Token, DatabaseIdentity Database, string Storage)
 {
-    /// <summary>The token assigned to an owner file that cannot be parsed.</summary>
+    /// <summary>The placeholder token that is used when the owner file cannot be parsed.</summary>
     public static readonly OwnershipToken Unreadable = new(0, "unreadable");
 
     /// <summary>Returns null if the file is not a valid owner file.</summary>

@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>
-/// Reports in <c>/health</c> when the metadata and the storage do not belong together. The cause can contain paths, so only the log and the
-/// admin API show it.
+/// Reports a problem in <c>/health</c> when the metadata database is not the recorded owner of the storage backend. The report omits the
+/// cause, which can contain file paths. The log and the admin API show the cause.
 /// </summary>
 internal sealed class OwnershipCondition(StorageOwnership ownership) : IHealthCondition
 {
@@ -11,5 +11,5 @@ internal sealed class OwnershipCondition(StorageOwnership ownership) : IHealthCo
     public string? FindProblem() => ownership.Mismatch is null
         ? null
         : "The metadata does not match the storage, so nothing is deleted from storage. "
-            + "Run 'bleepstore storage status' for the cause. Run 'bleepstore storage claim' only if this metadata is the one to keep.";
+            + "Run 'bleepstore storage status' for the cause. Run 'bleepstore storage claim' only if you want to keep this metadata.";
 }

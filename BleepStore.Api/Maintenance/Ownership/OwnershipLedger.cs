@@ -4,14 +4,19 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Maintenance.Ownership;
 
-/// <summary>The ownership tokens that the metadata accepts in one owner file (the storage's <c>owner.json</c>).</summary>
+/// <summary>
+/// The accepted tokens for one storage location. The metadata owns that storage if the token in the storage's <c>owner.json</c> is among
+/// them.
+/// </summary>
 /// <param name="Tokens">The accepted tokens, oldest first.</param>
-/// <param name="Conflict">An unknown token that a cluster node found on its disk. While this value is set, no node deletes blobs.</param>
+/// <param name="Conflict">
+/// A token that a cluster node found on its disk but that the metadata does not accept. While this value is set, no node deletes blobs.
+/// </param>
 internal sealed record LedgerSlot(OwnershipToken[] Tokens, OwnershipToken? Conflict = null);
 
 /// <summary>
-/// Stores the accepted ownership tokens in the metadata (see <see cref="StorageOwnership"/>). Shared storage has a single entry, called
-/// a slot. A cluster with local disks has one slot per node.
+/// Stores the accepted ownership tokens in the metadata (see <see cref="StorageOwnership"/>). The ledger has one entry, called a slot, for
+/// each storage location. A cluster with local disks has one slot per node. Any other deployment has a single slot.
 /// </summary>
 internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time)
 {

@@ -4,8 +4,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>
-/// Renews the ownership token, a value stored in both the metadata and the storage to show that they belong together. Renewal happens after
-/// writes and at shutdown. Also logs when ownership is lost or regained.
+/// Replaces the ownership token after writes and at shutdown. The token is stored in both the metadata database and the storage backend, to
+/// show that the two belong together. This service also logs when the tokens stop matching and when they match again.
 /// </summary>
 internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobIdSource ids, TimeProvider time, ILogger<OwnershipRenewal> logger)
     : BackgroundService, IRequestObserver
@@ -19,7 +19,8 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
     private static readonly TimeSpan SharedInterval = TimeSpan.FromSeconds(5);
 
     // The renewal interval of an idle server with remote storage. An exact copy of the database holds the same ownership token, so the copy
-    // can pass as the storage's owner until the next renewal. Renewing while idle limits that time.
+    // can pass as the storage's owner until the next renewal. An idle server therefore renews the token too, which limits how long such a
+    // copy goes undetected.
     private static readonly TimeSpan IdleRemoteInterval = TimeSpan.FromMinutes(5);
 
     private volatile bool _hasWrites;

@@ -3,16 +3,15 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>The database and storage that this process opened, and the rules for deciding whether they belong together.</summary>
-/// <param name="Storage">The location of the storage: a canonical path or a provider URL.</param>
+/// <param name="Storage">The location of the storage: a canonical path or a cloud storage URL.</param>
 internal sealed record OwnershipSettings(DatabaseIdentity Database, string Storage)
 {
     /// <summary>
-    /// True if the storage is at a cloud provider, where several servers write the owner file (<c>owner.json</c>) and writes can arrive out
-    /// of order.
+    /// True for cloud storage. Several servers may then write the owner file (<c>owner.json</c>), and their writes can arrive out of order.
     /// </summary>
     public bool IsRemote { get; init; }
 
-    /// <summary>In a cluster with local disks, the id of the node whose replicas this storage holds; otherwise, null.</summary>
+    /// <summary>In a cluster with local disks, the id of the node that this storage belongs to; otherwise, null.</summary>
     public string? ReplicaOf { get; init; }
 
     /// <summary>
@@ -20,12 +19,14 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
     /// </summary>
     public Func<bool> HasOfflineDisks { get; init; } = static () => false;
 
-    /// <summary>The embedded database that is being converted to a cluster during this start.</summary>
+    /// <summary>
+    /// If this startup converts a standalone server to a cluster, the server's original embedded database; otherwise, null.
+    /// </summary>
     public DatabaseIdentity? Predecessor { get; init; }
 
     /// <summary>
-    /// True if the storage recorded a boot (server run) that the metadata has no record of. Until a store has an ownership token, this is
-    /// the only sign that its metadata is outdated.
+    /// True if the storage lists a boot (one run of a server) that is missing from the metadata. For a store that has no ownership token
+    /// yet, such a boot is the only sign that the metadata is outdated.
     /// </summary>
     public bool HasUnknownBoots { get; init; }
 
@@ -43,7 +44,7 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
         {
             return !IsOlder(marker.Token, accepted) ? "The metadata is older than the storage, or is a copy of the database that owns it."
                 : marker.Token == OwnershipToken.None ? "The storage has no owner.json file: it may be unmounted or an incomplete copy."
-                : "The storage does not have the metadata's latest token: it is an older copy, or another database has claimed it.";
+                : "The storage has an outdated ownership token. Either the storage is an older copy, or another database has claimed it.";
         }
 
         if (marker.Database == Predecessor)
@@ -65,8 +66,8 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
     }
 
     /// <summary>
-    /// Returns true if the token is in the accepted list. An older token is also accepted on a cluster node or while disks are offline,
-    /// because repair later brings the outdated disk up to date.
+    /// Returns true if the token is in the accepted list. Also returns true for an older token if this server is a cluster node or has
+    /// offline disks. In those cases, background repair will bring the outdated disk up to date.
     /// </summary>
     public bool Accepts(OwnershipToken token, OwnershipToken[] accepted)
         => accepted.Contains(token) || (IsOlder(token, accepted) && (ReplicaOf is not null || HasOfflineDisks()));

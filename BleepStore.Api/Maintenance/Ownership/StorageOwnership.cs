@@ -6,11 +6,11 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Ownership;
 
 /// <summary>
-/// Verifies that the metadata is the current owner of the storage. Blobs may be deleted only while that is true (ADR 24).
-/// The storage's owner file (<c>owner.json</c>) contains a token, and the metadata contains a list of accepted tokens, the ledger.
-/// The metadata owns the storage if the token is in the ledger. Thread-safe.
+/// Verifies that this metadata database is the current owner of the storage backend. Blobs may be deleted only while that is true (ADR 24).
+/// The storage's owner file (<c>owner.json</c>) contains a token. The metadata contains a list of accepted tokens, called the ledger. The
+/// metadata owns the storage if the token is in the ledger. Thread-safe.
 /// </summary>
-/// <param name="file">The owner file; null if the metadata or the storage does not outlive the process.</param>
+/// <param name="file">The owner file; null if the metadata or the object data is kept only in memory.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
 internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file, OwnershipSettings settings, TimeProvider time)
 {
@@ -18,7 +18,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
     private const int TokenHistory = 32;
 
     private const string Remedy = "Nothing is deleted from storage. Reconnect the matching metadata and storage, "
-        + "or run 'bleepstore storage claim' if this metadata is the one to keep.";
+        + "or run 'bleepstore storage claim' if you want to keep this metadata.";
 
     private readonly OwnershipLedger _ledger = new(metadata, time);
     private readonly SemaphoreSlim _gate = new(1);
@@ -36,8 +36,9 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         => new(metadata, file: null, new OwnershipSettings(new DatabaseIdentity(Id: null, Path: null), "memory"), TimeProvider.System);
 
     /// <summary>
-    /// Sets up the ledger for storage that has no owner file yet. Call this before recording a new boot (server run). Once the boot is recorded,
-    /// <see cref="OwnershipSettings.HasUnknownBoots"/> can no longer be determined.
+    /// Sets up the ledger for storage that has no owner file yet. Call this before the metadata records the current boot (server run).
+    /// Afterward, the metadata always has the newest boot, so <see cref="OwnershipSettings.HasUnknownBoots"/> can no longer reveal outdated
+    /// metadata.
     /// </summary>
     /// <param name="isNewStorage">True if the storage is empty and this store may initialize it.</param>
     public ValueTask<bool> InitializeAsync(bool isNewStorage, CancellationToken cancellationToken) => ExclusivelyAsync(
@@ -77,8 +78,9 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                 return true;
             }
 
-            // Earlier boots (server runs) may have written blobs that only another copy of the metadata references. This store must not
-            // delete those blobs as unreferenced, so mark every known boot as swept (already cleaned up).
+            // Earlier boots (server runs) may have written blobs that only another copy of the metadata references. Those blobs look
+            // unreferenced to this database, but must not be deleted. Mark every known boot as swept (already cleaned up), so that the
+            // search for unreferenced blobs skips them.
             foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);

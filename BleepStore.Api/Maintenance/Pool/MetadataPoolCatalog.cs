@@ -9,9 +9,9 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Maintenance.Pool;
 
 /// <summary>
-/// Stores the disk pool's state in the metadata. A multipart upload's part counts as in use until the garbage collector removes the part's
-/// row. The row alone does not show whether the upload was aborted or the object was deleted. Queries always read the latest metadata, even
-/// if the current request allows possibly stale local reads.
+/// Stores the disk pool's state in the metadata. Queries always read the latest metadata, even if the current request allows stale reads.
+/// The blob of a multipart upload's part counts as in use for as long as the part's metadata row exists. This holds even after the upload
+/// is aborted or the object is deleted, because the row does not record those events. The garbage collector removes the row later.
 /// </summary>
 internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider time) : IPoolCatalog
 {
@@ -64,7 +64,7 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         var owners = await metadata.ListBlobOwnersAsync(after?.Value, limit, cancellationToken);
         var blobs = ImmutableArray.CreateBuilder<StoredBlob>(owners.Length);
 
-        // A shared database combines concurrent reads into one request.
+        // If the database is shared between servers, run the lookups concurrently, so that they are batched into one request.
         foreach (var chunk in owners.Chunk(metadata.IsShared ? ConcurrentLookups : 1))
         {
             blobs.AddRange((await Task.WhenAll(chunk.Select(owner => FindBlobAsync(owner, cancellationToken)))).OfType<StoredBlob>());
@@ -137,8 +137,8 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         => BlobId.TryParse(text, out var id) ? id : throw new MetadataFormatException($"A record of the disk pool has the invalid blob ID '{text}'.");
 
     /// <summary>
-    /// Returns the highest recorded <see cref="DiskGeneration"/> of each disk. Also returns the row in which <paramref name="node"/>
-    /// records generations, if that row exists.
+    /// Returns the highest <see cref="DiskGeneration"/> (write counter) that any node has recorded for each disk. Each node records these
+    /// counters in its own row. <c>Own</c> is the row of <paramref name="node"/>, or null if that node has none.
     /// </summary>
     private async ValueTask<(Dictionary<DiskId, long> Highest, string? Own)> ReadGenerationRowsAsync(string node, CancellationToken cancellationToken)
     {
@@ -168,8 +168,8 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         try
         {
             // In a shared database, the query above can miss a version that keeps changing between current and noncurrent. The caller
-            // would then consider the blob unused and delete its shards. To prevent that, repeat the lookup as a command, which is
-            // isolated from concurrent changes.
+            // would then consider the blob unused and delete its shards. To prevent that, repeat the lookup as a metadata command. Unlike a
+            // query, a command is isolated from concurrent changes.
             return metadata.IsShared ? await metadata.ExecuteAsync(new FindBlobSegment { Time = time.GetUtcNow(), Owner = owner }, cancellationToken) : null;
         }
         catch (MetadataUnavailableException e) when (e.IsReadOnly)

@@ -4,7 +4,9 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Maintenance.Pool;
 
-/// <summary>Runs the disk pool's background work, after logging the directories that need an operator's attention.</summary>
+/// <summary>
+/// Runs the disk pool's background work. At startup, logs unusable directories and disks that are missing from the configuration.
+/// </summary>
 internal sealed partial class PoolMaintenance(PoolObjectStorage pool, LocalDiskSet disks, Heartbeat heartbeat, StorageOwnership ownership, ILogger<PoolMaintenance> logger)
     : BackgroundService
 {

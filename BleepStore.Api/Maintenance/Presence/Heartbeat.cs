@@ -8,10 +8,11 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Maintenance.Presence;
 
 /// <summary>
-/// Exchanges heartbeats between servers that share a store. A heartbeat also lists the data that the server is reading, which garbage
-/// collection must keep. This class also tracks the maintenance leader, the server that holds the lease to run background work. A server
-/// that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no longer commit writes. The lease is shorter than that
-/// timeout, so a leader loses its lease before it is evicted. A standalone server is always the leader and sends no heartbeats.
+/// Exchanges heartbeats between servers that share a store. A heartbeat also lists the data that its sender is reading, so that garbage
+/// collection does not delete that data. This class also tracks whether this server is the maintenance leader. The leader holds a lease
+/// that allows it to run background work. A server that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no longer
+/// commit writes. The lease is shorter than that timeout, so a leader loses its lease before it is evicted. A standalone server is always
+/// the leader and sends no heartbeats.
 /// </summary>
 internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger)
     : BackgroundService, IHealthCondition
@@ -44,7 +45,10 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
 
     public string Name => "metadata_writes";
 
-    /// <summary>A heartbeat is a commit, so missed heartbeats reveal a database that still serves reads but rejects writes.</summary>
+    /// <summary>
+    /// Reports a problem if recent heartbeats have failed. Each heartbeat writes to the database, so this check also detects a database
+    /// that serves reads but rejects writes.
+    /// </summary>
     public string? FindProblem() => Interlocked.Read(ref _reportedAt) is not 0 and var committedAt && time.GetElapsedTime(committedAt) > 3 * Interval
         ? "The server cannot commit to the metadata database. Check that the database is reachable, is the primary, and is not read-only."
         : null;
@@ -131,9 +135,10 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     private async Task SendHeartbeatAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        // A reader is protected from garbage collection in two stages. At first it holds a commit sequence number, which protects
-        // everything deleted after that commit. Later it lists the blobs that it needs and releases the number. Read the numbers before the
-        // lists. In the opposite order, a reader that changes stage between the two reads would be missed.
+        // A request that reads object data is protected from garbage collection in two stages. First, it pins the current commit sequence
+        // number, which protects all data that is deleted after that commit. Later, it pins only the blobs that it needs and releases the
+        // sequence number. Collect the pinned sequence numbers before the pinned blobs. In the opposite order, a request that enters the
+        // second stage between the two calls would appear in neither result.
         var oldest = readers.OldestHere(metadata.PublishedSequence);
         var (blobs, uploads) = readers.NamedHere(ref oldest);
         var (role, asOf, servers) = await metadata.ExecuteAsync(
@@ -176,7 +181,7 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
         }
     }
 
-    /// <summary>Loads the other servers' latest heartbeats and makes their active readers visible to the garbage collector.</summary>
+    /// <summary>Loads the other servers' latest heartbeats and tells the garbage collector which data those servers are reading.</summary>
     public async ValueTask RefreshPeersAsync(CancellationToken cancellationToken)
     {
         if (metadata.IsShared)
