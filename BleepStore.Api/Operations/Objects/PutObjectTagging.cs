@@ -24,8 +24,8 @@ internal sealed class PutObjectTagging(IMetadataStore metadata, TimeProvider tim
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        // If the object is missing, authorization has checked only the list permission. Return now. Otherwise, another request could create
-        // the object first, and a caller with only the list permission would change its tags.
+        // If the object did not exist during authorization, the caller was checked only for s3:ListBucket, not for permission to tag. Stop
+        // here. Otherwise, a concurrent request could create the object, and this request would tag it without permission.
         if (request.Object is not { } record)
         {
             return ObjectVersions.Missing(request, rejectDeleteMarker: true);

@@ -10,8 +10,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Detects SDK retries of conditional writes. If a write commits but its response is lost, the SDK resends the request. The precondition
-/// then no longer holds, but the retry must not fail with 412.
+/// Detects SDK retries of conditional writes. For example, a PUT with <c>If-None-Match: *</c> succeeds, but its response is lost, and the
+/// SDK resends the request. The object exists by then, so the precondition is false, but the retry must not fail with 412.
 /// </summary>
 internal sealed class RetryIdentities
 {
@@ -36,8 +36,8 @@ internal sealed class RetryIdentities
             : null;
 
     /// <summary>
-    /// Checks the precondition before data is transferred. Returns an error, or null to proceed. If the request is a retry of a write that
-    /// was already committed, it proceeds so that its payload can be compared with the original payload.
+    /// Checks the precondition before data is transferred. Returns an error, or null to proceed. A retry of a successful write proceeds
+    /// even if the precondition is false, so that its payload can be compared with the original payload.
     /// </summary>
     public static async ValueTask<S3Error?> CheckPreconditionAsync(
         IMetadataStore metadata, S3Request request, WriteCondition condition, TimeProvider time, CancellationToken cancellationToken)
@@ -53,7 +53,9 @@ internal sealed class RetryIdentities
             : null;
     }
 
-    /// <summary>Checks the precondition and then the quota. A retry of a committed write proceeds even if that write used up the quota.</summary>
+    /// <summary>
+    /// Checks the precondition and then the quota. A retry of a successful write proceeds even if the first attempt used up the quota.
+    /// </summary>
     /// <param name="quota">The result of checking the write against the bucket's quota.</param>
     public static async ValueTask<S3Error?> CheckWriteAsync(
         IMetadataStore metadata, S3Request request, WriteCondition condition, WriteStatus quota, TimeProvider time, CancellationToken cancellationToken)
@@ -65,7 +67,10 @@ internal sealed class RetryIdentities
         => FromRequest(request, condition) is { } identity
             && await metadata.ExecuteAsync(new RecallOperation { Time = time.GetUtcNow(), Id = identity._id }, cancellationToken);
 
-    /// <summary>Adds the payload digest so that a request with different content is not treated as a retry.</summary>
+    /// <summary>
+    /// Combines the request's ID with a hash of its payload and precondition. A request counts as a retry only if both values match the
+    /// first attempt.
+    /// </summary>
     public RetryIdentity WithPayload(ReadOnlySpan<byte> digest)
         => new(_id, SHA256.HashData([.. digest, .. Encoding.UTF8.GetBytes($"{_condition.IfMatch}\n{_condition.IfNoneMatch}\n{_condition.IfSize}\n{_condition.IfLastModified:O}")]));
 }

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Operations.Objects;
 /// </summary>
 internal sealed class TagCopyAuthorizer(Authorizer authorizer)
 {
-    /// <summary>Returns true if the source has no tags, or if the caller can read them and tag the destination.</summary>
+    /// <summary>Returns true if the caller can both read the source's tags and tag the destination, or if the source has no tags.</summary>
     public ValueTask<bool> CanCopyAsync(S3Request request, CancellationToken cancellationToken)
         => request.SourceObject is not { Tags.IsEmpty: false } ? ValueTask.FromResult(true) : CanReadAndSetAsync(request, cancellationToken);
 

@@ -13,8 +13,8 @@ namespace BleepStore.Api.Operations.OpenApi;
 internal sealed record DocumentationFile(string ContentType, ReadOnlyMemory<byte> Compressed);
 
 /// <summary>
-/// Serves <c>/openapi.json</c> and a self-contained Swagger UI at <c>/docs</c>. Only known assets are served; other paths under <c>/docs/</c> address
-/// a bucket named "docs".
+/// Serves <c>/openapi.json</c> and a self-contained Swagger UI at <c>/docs</c>. Under <c>/docs/</c>, only the paths of the built-in assets
+/// are served. A request for any other path is an S3 request to a bucket named "docs".
 /// </summary>
 internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
 {

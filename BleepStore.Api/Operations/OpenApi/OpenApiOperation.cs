@@ -17,9 +17,10 @@ internal static class OpenApiOperation
     ];
 
     /// <summary>
-    /// Builds the operation's key under <c>paths</c>. S3 selects operations by query parameter and header, but OpenAPI forbids query
-    /// strings in path keys. Those parameters and headers are therefore appended as a URL fragment and also declared as required
-    /// parameters. Fragments are never sent, so generated clients request the correct path.
+    /// Builds the operation's key in the OpenAPI <c>paths</c> object, such as <c>/{bucket}/{key}#tagging</c>. S3 uses query parameters and
+    /// headers to distinguish operations that share a path, but OpenAPI forbids query strings in path keys. The key therefore lists those
+    /// parameters and headers in a URL fragment, and the operation also declares them as required parameters. Clients never send fragments,
+    /// so generated clients request the correct path.
     /// </summary>
     public static string PathKey(S3OperationDefinition definition)
     {
@@ -86,7 +87,7 @@ internal static class OpenApiOperation
         json.WriteEndArray();
     }
 
-    // OpenAPI describes these headers elsewhere and ignores parameters with these names.
+    // OpenAPI ignores header parameters with these names. It describes them through media types and security schemes instead.
     private static bool IsDescribable(string header)
         => !header.Equals("Accept", StringComparison.OrdinalIgnoreCase)
         && !header.Equals("Authorization", StringComparison.OrdinalIgnoreCase)
@@ -107,7 +108,7 @@ internal static class OpenApiOperation
         }
         else
         {
-            // A subresource has no value. Its presence selects the operation.
+            // A subresource parameter, such as ?tagging, has no value. Its presence selects the operation.
             WriteParameter(json, condition, "query", isRequired: true, new("Selects the operation.", Values: ""));
         }
     }

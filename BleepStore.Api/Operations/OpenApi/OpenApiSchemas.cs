@@ -68,7 +68,7 @@ internal static class OpenApiSchemas
 
         if (element.IsRepeated)
         {
-            // Unwrapped XML arrays use the item name for each element.
+            // The array has no wrapper element, so give each item the element name, as in <Part/><Part/>.
             json.WriteStartObject("xml");
             json.WriteString("name", element.Name);
             json.WriteEndObject();

@@ -3,11 +3,11 @@ using BleepStore.Api.Wire.Checksums;
 
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>Describes a query parameter or header. Undocumented parameters default to the string type.</summary>
+/// <summary>Describes a query parameter or header. A parameter that has no description is documented as a string.</summary>
 /// <param name="Description">One sentence.</param>
 /// <param name="Type">JSON Schema type.</param>
 /// <param name="Format">JSON Schema format; null for none.</param>
-/// <param name="Values">The only values allowed; empty for any.</param>
+/// <param name="Values">The allowed values, or an empty array if any value is allowed.</param>
 internal sealed record ParameterDescription(string Description, string Type = "string", string? Format = null, params string[] Values);
 
 /// <summary>Descriptions of the query parameters and headers shared by S3 operations.</summary>

@@ -1,6 +1,6 @@
 namespace BleepStore.Api.Operations.OpenApi;
 
-/// <summary>The Swagger UI host page. It has no inline scripts, because the content security policy forbids them.</summary>
+/// <summary>The HTML page that loads Swagger UI. It has no inline scripts, because the content security policy forbids them.</summary>
 internal static class SwaggerPage
 {
     public const string Html =
@@ -24,8 +24,9 @@ internal static class SwaggerPage
         """;
 
     /// <summary>
-    /// Starts Swagger UI in read-only mode. Swagger UI cannot sign requests. It also drops the URL fragment that distinguishes operations
-    /// with the same path, so trying out "DELETE /{bucket}/{key}#tagging" would delete the object instead of its tags.
+    /// Starts Swagger UI with "Try it out" disabled, for two reasons. First, Swagger UI cannot sign requests. Second, it drops the URL
+    /// fragment that distinguishes operations with the same path, so "DELETE /{bucket}/{key}#tagging" would delete the object instead of
+    /// its tags.
     /// </summary>
     public const string Script =
         """

@@ -6,11 +6,13 @@ namespace BleepStore.Api.Operations.OpenApi;
 /// <summary>The landing page shown when a browser opens the S3 endpoint. Other clients receive the normal S3 response.</summary>
 internal static class WelcomePage
 {
-    /// <summary>The style sheet path. The content security policy forbids inline styles.</summary>
+    /// <summary>
+    /// The URL path of the style sheet, which is served separately because the content security policy forbids inline styles.
+    /// </summary>
     public const string StylePath = "/docs/welcome.css";
 
-    // The default Accept header of Java's built-in HTTP client includes text/html, as a browser's does. This substring identifies the Java
-    // client.
+    // Java's built-in HTTP client looks like a browser, because its default Accept header includes text/html. That header also contains
+    // this substring, which browsers do not send.
     private const string JavaAcceptMarker = "*; q=.2";
 
     /// <summary>Checks whether the request is a browser navigation.</summary>
@@ -31,7 +33,7 @@ internal static class WelcomePage
     {
         var open = console is null ? "" : $"""<p><a class="open" href="{HtmlEncoder.Default.Encode(console)}">Open the console</a></p>""";
         var host = request.Headers.Host.ToString();
-        // The host appears in a shell command, so allow only safe characters.
+        // The page shows the Host header in a shell command that users copy, so allow only characters that are safe in a shell.
         var isShellSafe = host.Length > 0 && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or ':' or '[' or ']');
         var endpoint = HtmlEncoder.Default.Encode(isShellSafe ? $"{request.Scheme}://{host}" : "http://127.0.0.1:9000");
         return $$"""

@@ -9,16 +9,16 @@ internal delegate ValueTask<QueryResponse> QueryHandler(QueryRequest request, Ca
 
 /// <summary>Defines an IAM or STS action.</summary>
 /// <param name="Service">IAM or STS.</param>
-/// <param name="Name">The AWS name.</param>
+/// <param name="Name">The action name, such as <c>CreateUser</c>.</param>
 /// <param name="Handler">The request handler.</param>
 internal sealed record QueryAction(QueryService Service, string Name, QueryHandler Handler)
 {
-    /// <summary>The target entity type, or null for account-level actions.</summary>
+    /// <summary>The type of IAM entity that the action operates on, or null for account-level actions.</summary>
     public IdentityKind? Kind { get; init; }
 
     /// <summary>
-    /// The name of the request parameter that identifies the target. If the name ends in <c>Arn</c>, the value is treated as an ARN. If the
-    /// name is <c>AccessKeyId</c>, the target is the user who owns that key.
+    /// The request parameter that identifies the entity that the action operates on, such as <c>UserName</c>. A parameter whose name ends
+    /// in <c>Arn</c> contains the entity's ARN. The <c>AccessKeyId</c> parameter identifies the user who owns that access key.
     /// </summary>
     public string Parameter { get; init; } = "";
 
@@ -28,7 +28,10 @@ internal sealed record QueryAction(QueryService Service, string Name, QueryHandl
     /// </summary>
     public string? NewName { get; init; }
 
-    /// <summary>The additional permission required if the request includes tags, or null if the action accepts no tags.</summary>
+    /// <summary>
+    /// The action that the caller must also be allowed to perform if the request includes tags, such as <c>TagUser</c> for CreateUser. Null
+    /// if <see cref="QueryAuthorizer"/> checks no tagging permission.
+    /// </summary>
     public string? TagAction { get; init; }
 
     /// <summary>False if the action is unrestricted or performs its own authorization.</summary>
@@ -41,8 +44,8 @@ internal sealed record QueryAction(QueryService Service, string Name, QueryHandl
     public bool HasResult { get; init; } = true;
 
     /// <summary>
-    /// True if the action is recorded in the audit log. Read-only actions are not recorded. STS actions that issue credentials are recorded
-    /// even if their names begin with Get.
+    /// True if the action is recorded in the audit log. Read-only actions are not recorded. GetSessionToken and GetFederationToken do not
+    /// count as read-only, because they issue credentials.
     /// </summary>
     public bool IsAudited => Service == QueryService.Sts
         ? Name != "GetCallerIdentity"

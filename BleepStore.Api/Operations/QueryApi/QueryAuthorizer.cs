@@ -51,7 +51,8 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
             : QueryErrors.AccessDenied.WithMessage(
                 $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {resource} because no identity-based policy allows the {action} action");
 
-    // Returns the ARN after a rename or path change. The caller also needs permission for that ARN.
+    // Returns the ARN that the user or group would have after the requested rename or path change. The caller needs permission for both the
+    // old and the new ARN.
     private async ValueTask<string?> FindRenamedArnAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
     {
         if (request.Caller.HasFullAccountAccess || action is not { NewName: { } parameter, Kind: { } kind } || request.Find(action.Parameter) is not { } name)

@@ -25,7 +25,7 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
 
     public IncomingRequest Incoming { get; } = incoming;
 
-    /// <summary>Results that the handler adds to the audit record, such as the ID of a new access key. They must not contain secrets.</summary>
+    /// <summary>Values that the handler adds to the audit record, such as the ID of a new access key. Never add a secret.</summary>
     public List<(string Name, string? Value)> AuditDetails { get; } = [];
 
     /// <summary>The canonical ID of the caller's account. Actions operate on this account.</summary>
@@ -112,7 +112,10 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     /// <summary>The requested page size.</summary>
     public int MaxItems => FindNumber("MaxItems", 1, MaxPageSize) ?? DefaultPageSize;
 
-    /// <summary>The elements of a list of maps: <c>Tags.member.1.Key</c>, <c>Tags.member.1.Value</c> …</summary>
+    /// <summary>
+    /// Reads a list of structures, such as <c>Tags.member.1.Key</c> and <c>Tags.member.1.Value</c>. For each list member, returns a
+    /// function that takes a field name, such as "Key", and returns the field's value.
+    /// </summary>
     public IEnumerable<Func<string, string?>> Members(string list)
     {
         for (var number = 1; ; number++)

@@ -23,7 +23,7 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ListAsync(request, (prefix, after, limit) => metadata.ListBucketsAsync(request.CallerId, prefix, after, limit, cancellationToken), cancellationToken);
 
-    /// <summary>Responds with a page of buckets from the given source.</summary>
+    /// <summary>Responds with one page of the buckets that <paramref name="readPage"/> returns.</summary>
     /// <param name="readPage">Takes a prefix, the name to start after and a limit. Returns buckets in name order.</param>
     public async ValueTask<S3Response> ListAsync(
         S3Request request, Func<string, string?, int, ValueTask<ImmutableArray<BucketRecord>>> readPage, CancellationToken cancellationToken)

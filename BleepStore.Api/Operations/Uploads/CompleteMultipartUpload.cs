@@ -56,8 +56,8 @@ internal sealed class CompleteMultipartUpload(
 
     private async Task<S3Response> CompleteAsync(S3Request request, PartList list, Commands.WriteCondition condition, CancellationToken cancellationToken)
     {
-        // Another request may abort the upload while this method runs. Register as a reader, so that garbage collection keeps the part
-        // records until the CompleteUpload command has run.
+        // Another request may abort the upload while this method runs. Registering as a reader prevents garbage collection from deleting
+        // the upload's part records before the CompleteUpload command below has run.
         using var reader = readers.Enter(metadata.PublishedSequence);
         if (await PartParameters.FindUploadAsync(metadata, request, cancellationToken) is not { } upload)
         {
@@ -124,8 +124,8 @@ internal sealed class CompleteMultipartUpload(
                 CultureInfo.InvariantCulture, $"The provided 'x-amz-mp-object-size' header value {expectedSize} does not match what was computed: {size}"));
 
     /// <summary>
-    /// Handles a retry for an upload that is already complete. For 24 hours, an identical request receives the original response, even if
-    /// the object has since changed.
+    /// Handles a request for an upload that is not in progress. If the upload was completed with the same part list in the last 24 hours,
+    /// returns the original response, even if the object has since changed. Otherwise, returns NoSuchUpload.
     /// </summary>
     private async ValueTask<S3Response> ReplayAsync(S3Request request, PartList list, CancellationToken cancellationToken)
     {

@@ -26,7 +26,7 @@ internal sealed class PartList
     /// <summary>The listed parts in ascending part number order, without duplicates.</summary>
     public ImmutableArray<ListedPart> Parts { get; }
 
-    /// <summary>Reads the document.</summary>
+    /// <summary>Parses the XML body of a CompleteMultipartUpload request.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidPartOrder.</exception>
     public static PartList Parse(ReadOnlyMemory<byte> document, string uploadId)
     {
@@ -95,8 +95,8 @@ internal sealed class PartList
     /// <exception cref="S3Exception">InvalidPart or EntityTooSmall.</exception>
     public ImmutableArray<PartRecord> Match(UploadRecord upload, IReadOnlyDictionary<int, PartRecord> uploaded)
     {
-        // UploadPart returns a checksum even if the upload specifies no checksum algorithm. Clients such as MinIO's mc repeat that checksum
-        // in the part list, so it must be accepted.
+        // A listed part may have a checksum even if the upload has no checksum algorithm: UploadPart always returns a checksum, and clients
+        // such as MinIO's mc copy it into the part list.
         var matched = ImmutableArray.CreateBuilder<PartRecord>(Parts.Length);
         foreach (var listed in Parts)
         {
@@ -139,7 +139,9 @@ internal sealed class PartList
         return string.Create(CultureInfo.InvariantCulture, $"{Convert.ToHexStringLower(md5.GetHashAndReset())}-{parts.Length}");
     }
 
-    /// <summary>Requires consecutive part numbers starting at 1 if the upload specifies a checksum algorithm, as S3 does.</summary>
+    /// <summary>
+    /// If the upload has a checksum algorithm, requires the part numbers to be 1, 2, 3 and so on without gaps, as S3 does.
+    /// </summary>
     /// <exception cref="S3Exception">InvalidPartOrder.</exception>
     public void RequireConsecutive(UploadRecord upload)
     {
@@ -150,9 +152,9 @@ internal sealed class PartList
     }
 
     /// <summary>
-    /// Combines the part checksums into the object's checksum. Uses the upload's algorithm, or CRC64NVME if the upload specified none.
-    /// Returns null if a part has no checksum of that algorithm, which is possible for parts written by earlier releases. Also returns null
-    /// if an SSE-KMS or SSE-C upload specified no algorithm.
+    /// Combines the part checksums into the object's checksum, using the upload's checksum algorithm. If the upload has none, the default
+    /// is CRC64NVME, but SSE-KMS and SSE-C uploads have no default and yield null. Also returns null if a part lacks the required checksum,
+    /// which is possible for parts written by earlier releases.
     /// </summary>
     public static ChecksumRecord? ComputeChecksum(UploadRecord upload, ImmutableArray<PartRecord> parts)
         => upload.ChecksumAlgorithm != 0
@@ -161,8 +163,9 @@ internal sealed class PartList
             : Combine(ChecksumAlgorithm.Crc64Nvme, ChecksumType.FullObject, parts, part => part.WholeChecksum ?? part.Checksum);
 
     /// <summary>
-    /// Verifies the client's object checksum against the parts. If the upload specified no algorithm, S3 ignores any checksum other than
-    /// the default CRC64NVME. BleepStore is stricter: it verifies such a checksum if it can be computed from the part checksums.
+    /// Verifies the object checksum in the request headers against the part checksums. If the upload has no checksum algorithm, S3 verifies
+    /// only a CRC64NVME header. BleepStore is stricter: it also verifies a header of another algorithm if it can compute that checksum from
+    /// the part checksums.
     /// </summary>
     /// <exception cref="S3Exception">BadDigest or InvalidRequest.</exception>
     public static void VerifyObjectChecksum(Requests.S3Request request, UploadRecord upload, ChecksumRecord? checksum, ImmutableArray<PartRecord> parts)
@@ -191,7 +194,10 @@ internal sealed class PartList
         }
     }
 
-    /// <summary>Allows at most one object checksum header, which must be Base64 with an optional part count suffix.</summary>
+    /// <summary>
+    /// Checks that the request has at most one object checksum header. The value must be Base64, optionally followed by a part count such
+    /// as "-3".
+    /// </summary>
     /// <exception cref="S3Exception">InvalidRequest.</exception>
     public static void CheckChecksumHeaders(Requests.S3Request request)
     {
@@ -235,7 +241,7 @@ internal sealed class PartList
         return new ChecksumRecord((int)algorithm, (int)type, combined.Finish());
     }
 
-    // Clients may leave out the part count of a composite checksum.
+    // A composite checksum ends in a part count, such as "-3". Clients may omit that suffix.
     private static bool IsSame(string sent, string computed)
         => sent == computed || (computed.IndexOf('-', StringComparison.Ordinal) is > 0 and var dash && sent.AsSpan().SequenceEqual(computed.AsSpan(0, dash)));
 

@@ -10,7 +10,7 @@ namespace BleepStore.Api.Operations.Uploads;
 /// <summary>Resolves the uploadId and partNumber request parameters.</summary>
 internal static class PartParameters
 {
-    /// <summary>The part number of UploadPart and UploadPartCopy.</summary>
+    /// <summary>Reads the partNumber parameter of an UploadPart or UploadPartCopy request.</summary>
     /// <exception cref="S3Exception">InvalidArgument: the value is not an integer from 1 to 10,000.</exception>
     public static int ReadNumber(S3Request request)
     {
@@ -21,8 +21,8 @@ internal static class PartParameters
     }
 
     /// <summary>
-    /// Finds the requested in-progress upload, or returns null. Only the initiator and the bucket owner can access it; write permission on the bucket
-    /// is not sufficient.
+    /// Finds the requested in-progress upload, or returns null. Only the upload's initiator and the bucket owner can access the upload;
+    /// write permission on the bucket is not sufficient.
     /// </summary>
     /// <exception cref="S3Exception">AccessDenied: the upload belongs to another account.</exception>
     public static async ValueTask<UploadRecord?> FindUploadAsync(IMetadataStore metadata, S3Request request, CancellationToken cancellationToken)
@@ -53,7 +53,7 @@ internal static class PartParameters
             : throw new S3Exception(S3Errors.AccessDenied);
     }
 
-    /// <summary>Builds the command that commits a part.</summary>
+    /// <summary>Builds the metadata command that adds a part to the upload.</summary>
     public static Commands.PutPart Put(S3Request request, PartRecord part, ReadOnlyMemory<byte> inlineBody, TimeProvider time) => new()
     {
         Event = request.Event,

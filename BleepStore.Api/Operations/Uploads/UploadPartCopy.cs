@@ -73,7 +73,7 @@ internal sealed class UploadPartCopy(
             => (await CopyAsync(request, source, range, upload, number, decryption?.Key, encryption, cancellationToken)).WithEncryption(encryption));
     }
 
-    /// <summary>Parses the source range. Unlike GetObject, this rejects malformed ranges.</summary>
+    /// <summary>Parses the source range. A malformed range is an error, whereas GetObject ignores a malformed Range header.</summary>
     /// <exception cref="S3Exception">
     /// InvalidArgument if the range is malformed or extends beyond the end of the source; InvalidRequest if it starts beyond the end.
     /// </exception>

@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
 /// <summary>
-/// Returns an empty list or a not-found error for IAM resource types that this server does not support, such as MFA devices. Clients look for these resources before they
-/// delete an identity: https://docs.aws.amazon.com/IAM/latest/APIReference/API_DeleteUser.html
+/// Returns an empty list or a not-found error for IAM resource types that this server does not support, such as MFA devices. Clients look
+/// for these resources before they delete a user or role: https://docs.aws.amazon.com/IAM/latest/APIReference/API_DeleteUser.html
 /// </summary>
 internal sealed class AbsentResourceActions(IMetadataStore metadata) : IQueryActions
 {

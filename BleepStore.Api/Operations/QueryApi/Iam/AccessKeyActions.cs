@@ -115,8 +115,8 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
             : QueryResponse.Success;
     }
 
-    // This server does not track when a key was last used. An AccessKeyLastUsed element without a date means "never used", and cleanup
-    // scripts delete such keys. The response therefore omits the element.
+    // Handles GetAccessKeyLastUsed. This server does not track when a key was last used, so the response contains only the user name. It
+    // omits the AccessKeyLastUsed element, because an element without a date means "never used", and cleanup scripts delete unused keys.
     private async ValueTask<QueryResponse> GetOwnerAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var accessKey = GetKeyId(request);

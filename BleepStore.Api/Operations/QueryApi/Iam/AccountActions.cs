@@ -65,11 +65,11 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
         ("PolicySizeQuota", IamLimits.MaxManagedPolicyCharacters), ("AssumeRolePolicySizeQuota", IamLimits.MaxTrustPolicyCharacters),
         ("VersionsPerPolicyQuota", IamLimits.MaxPolicyVersions), ("PolicyVersionsInUseQuota", IamLimits.MaxPolicies),
 
-        // Session tokens are valid in every region.
+        // Version 2 means that session tokens are valid in every region.
         ("GlobalEndpointTokenVersion", 2),
     ];
 
-    // Unsupported resources still report AWS quotas, because quota monitors would treat "0 used of 0 allowed" as an exhausted quota.
+    // For unsupported resource types, report a count of 0 and the default AWS quota. A quota of 0 would look exhausted to monitoring tools.
     private static readonly (string Key, int Value)[] UnsupportedResources =
     [
         ("MFADevices", 0), ("MFADevicesInUse", 0), ("AccountMFAEnabled", 0), ("AccountPasswordPresent", 0), ("AccountSigningCertificatesPresent", 0),

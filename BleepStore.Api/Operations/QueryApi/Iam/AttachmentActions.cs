@@ -72,8 +72,8 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
         });
     }
 
-    // Attachments are stored on each user, group and role, so every page requires a scan of the account's users, groups and roles. That is
-    // acceptable because this action is rare.
+    // A policy does not record which users, groups and roles it is attached to. Each page of results therefore requires a scan of all
+    // users, groups and roles in the account. The cost is acceptable because this action is rarely called.
     private async ValueTask<QueryResponse> ListEntitiesAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);

@@ -23,7 +23,7 @@ internal static class IamConventions
         _ => $"{Capitalize(NameOf(kind))} with name {name} already exists.",
     });
 
-    /// <summary>Maps a command status to an IAM error, or to null on success.</summary>
+    /// <summary>Maps the status of a metadata command to an IAM error, or to null on success.</summary>
     public static QueryError? ToError(IdentityStatus status, IdentityKind kind, string name) => status switch
     {
         IdentityStatus.Done => null,
@@ -81,7 +81,10 @@ internal static class IamConventions
             : throw new QueryException(QueryErrors.LimitExceeded.WithMessage($"Cannot exceed quota for PolicySize: {IamLimits.MaxManagedPolicyCharacters}"));
     }
 
-    /// <summary>Rejects a permissions boundary. Ignoring it would give the new identity more permissions than the caller intended.</summary>
+    /// <summary>
+    /// Rejects a request that sets a permissions boundary, because boundaries are not supported. Ignoring the boundary would give the new
+    /// user or role more permissions than the caller intended.
+    /// </summary>
     /// <exception cref="QueryException">NotImplemented: the request sets a permissions boundary.</exception>
     public static void RejectPermissionsBoundary(this QueryRequest request)
     {
@@ -92,7 +95,10 @@ internal static class IamConventions
         }
     }
 
-    /// <summary>Returns true if a listing is limited to policies that are used as permissions boundaries. Such a listing is empty.</summary>
+    /// <summary>
+    /// Returns true if the request specifies <c>PolicyUsageFilter=PermissionsBoundary</c>. Permissions boundaries are not supported, so
+    /// nothing matches that filter.
+    /// </summary>
     /// <exception cref="QueryException">ValidationError: the filter is invalid.</exception>
     public static bool FiltersByPermissionsBoundary(this QueryRequest request) => request.Find("PolicyUsageFilter") switch
     {
@@ -107,7 +113,9 @@ internal static class IamConventions
     /// <summary>URL-encodes a policy document for an IAM response.</summary>
     public static string Escape(string document) => Uri.EscapeDataString(document);
 
-    /// <summary>Builds a command that creates an identity, subject to the account quota.</summary>
+    /// <summary>
+    /// Builds the metadata command that creates a user, group, role, policy or OIDC provider, subject to the account's quota.
+    /// </summary>
     public static CreateIdentity CreateCommand(IdentityRecord identity)
         => new() { Time = identity.CreatedAt, Identity = identity, Limit = IamLimits.GetQuota(identity.Kind) };
 
@@ -116,7 +124,9 @@ internal static class IamConventions
         ? QueryErrors.LimitExceeded.WithMessage($"Cannot exceed quota for {PluralOf(identity.Kind)}PerAccount: {IamLimits.GetQuota(identity.Kind)}")
         : ToError(status, identity.Kind, identity.Name);
 
-    /// <summary>Deletes an identity, or reports the first dependency that prevents deletion.</summary>
+    /// <summary>
+    /// Deletes a user, group, role or policy. If it is still in use, returns a DeleteConflict error that says what to remove first.
+    /// </summary>
     public static async ValueTask<QueryResponse> DeleteIdentityAsync(
         this IMetadataStore metadata, DeleteIdentity command, string displayName, CancellationToken cancellationToken)
     {

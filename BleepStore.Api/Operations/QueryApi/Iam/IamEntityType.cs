@@ -4,7 +4,7 @@ namespace BleepStore.Api.Operations.QueryApi.Iam;
 
 /// <summary>An IAM entity type that can have policies.</summary>
 /// <param name="Kind">User, group or role.</param>
-/// <param name="TypeName">The type name used in actions, such as "User" in <c>PutUserPolicy</c>.</param>
+/// <param name="TypeName">The type as it appears in action names, such as "User" in <c>PutUserPolicy</c>.</param>
 /// <param name="MaxCharacters">The maximum combined size of the entity's inline policies.</param>
 internal sealed record IamEntityType(IdentityKind Kind, string TypeName, int MaxCharacters)
 {

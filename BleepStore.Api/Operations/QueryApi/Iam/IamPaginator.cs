@@ -12,7 +12,7 @@ internal sealed class IamPaginator(IMetadataStore metadata)
 {
     private const int BatchSize = 500;
 
-    /// <summary>Reads one page of identities that match a predicate.</summary>
+    /// <summary>Reads one page of the account's IAM entities that are of the given kind and match the predicate.</summary>
     public async ValueTask<(ImmutableArray<IdentityRecord> Items, string? NextMarker)> ListAsync(
         QueryRequest request, IdentityKind kind, Func<IdentityRecord, bool> predicate, CancellationToken cancellationToken)
     {

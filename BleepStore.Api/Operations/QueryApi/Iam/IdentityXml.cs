@@ -71,7 +71,7 @@ internal static class IdentityXml
         document.Time("UpdateDate", policy.Versions.Max(version => version.CreatedAt));
     }
 
-    /// <summary>Writes a managed policy with the description and tags that listings omit.</summary>
+    /// <summary>Writes a managed policy, including its description and tags. ListPolicies omits both.</summary>
     public static void PolicyWithTags(S3XmlWriter document, ManagedPolicy policy)
     {
         Policy(document, policy);

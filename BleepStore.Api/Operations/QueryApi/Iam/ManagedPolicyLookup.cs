@@ -40,7 +40,7 @@ internal static class ManagedPolicyLookup
             : throw new QueryException(QueryErrors.AccessDenied.WithMessage($"AWS managed policies cannot be changed: {policy.Arn}"));
     }
 
-    /// <summary>Returns the policy if it exists and is visible to the account; otherwise, null.</summary>
+    /// <summary>Returns the AWS managed policy or the account's own policy that has this ARN, or null if there is none.</summary>
     public static async ValueTask<ManagedPolicy?> FindManagedPolicyAsync(
         this IMetadataStore metadata, string accountId, string arn, CancellationToken cancellationToken)
     {

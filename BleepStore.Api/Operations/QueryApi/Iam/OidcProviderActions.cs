@@ -94,7 +94,7 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
 
         return QueryResponse.FromXml(xml =>
         {
-            // Omit the https scheme, as AWS does.
+            // As in AWS, an https URL is returned without its "https://" prefix.
             xml.Element("Url", provider.Url.StartsWith("https:", StringComparison.OrdinalIgnoreCase) ? record.Name : provider.Url);
             xml.Members("ClientIDList", provider.ClientIds, static (member, id) => member.Text(id));
             xml.Members(Thumbprints, provider.Thumbprints, static (member, thumbprint) => member.Text(thumbprint));

@@ -98,8 +98,8 @@ internal sealed class PolicyVersionActions(IMetadataStore metadata, TimeProvider
         };
     }
 
-    // Parses the version ID. Some IDs, such as "v1.a", are well-formed but are never assigned by this server. They yield the number 0,
-    // which matches no version.
+    // Parses the version ID: "v3" yields 3. An ID with a suffix, such as "v1.a", is well-formed, but this server never assigns one. Such an
+    // ID yields 0, which matches no version.
     private static (string Id, int Number) VersionOf(QueryRequest request)
     {
         var id = request.Get("VersionId");

@@ -148,7 +148,8 @@ internal sealed class RoleActions(IMetadataStore metadata, IamPaginator pages, P
         => role with { Document = await binding.UnbindAsync((role.Document ?? "").TrimStart(), cancellationToken) };
 
     /// <summary>
-    /// Validates the request's trust policy and returns its stored form, in which user and role ARNs are paired with their unique IDs.
+    /// Validates the request's trust policy and returns the text to store. In that text, each user or role ARN is paired with the unique ID
+    /// of that user or role.
     /// </summary>
     private async ValueTask<string> ReadTrustPolicyAsync(QueryRequest request, string parameter, CancellationToken cancellationToken)
     {

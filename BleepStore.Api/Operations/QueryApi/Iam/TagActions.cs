@@ -64,7 +64,7 @@ internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accou
 
     private async ValueTask<ImmutableArray<KeyValuePair<string, string>>> GetTagsAsync(QueryRequest request, TaggableEntity entity, CancellationToken cancellationToken)
     {
-        // AWS managed policies have no record.
+        // The policy may be an AWS managed policy, which is built in and has no record in the metadata store.
         if (entity.Kind == IdentityKind.Policy)
         {
             return (await metadata.GetManagedPolicyAsync(request, cancellationToken)).Tags;
@@ -82,6 +82,6 @@ internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accou
         _ => request.GetName(entity.Parameter),
     };
 
-    /// <summary>A taggable entity type and the names used for it in actions and parameters.</summary>
+    /// <summary>An entity type that supports tags. For users, TypeName is "User", as in TagUser, and Parameter is "UserName".</summary>
     private sealed record TaggableEntity(IdentityKind Kind, string TypeName, string Parameter);
 }

@@ -36,7 +36,7 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
             ? await metadata.FindIdentityAsync(accountId, IdentityKind.Role, parsed.Name, cancellationToken)
             : null;
 
-        // Do not reveal to unauthorized callers whether the role exists.
+        // A missing role gets the same error as a denied request, so that unauthorized callers cannot learn whether the role exists.
         var needed = new[] { AssumeRole, tags.IsEmpty ? null : TagSession, request.Find("SourceIdentity") is null ? null : SetSourceIdentity };
         foreach (var action in needed.OfType<string>())
         {

@@ -16,7 +16,7 @@ namespace BleepStore.Api.Operations.QueryApi.Sts;
 /// <param name="SourceIdentity">The source identity, or null if unspecified.</param>
 internal sealed record RoleSessionOptions(string Name, ImmutableArray<KeyValuePair<string, string>> Tags, string? SourceIdentity)
 {
-    /// <summary>The maximum duration, applied in addition to the role's own limit.</summary>
+    /// <summary>The maximum session duration. The role's MaxSessionDuration also applies.</summary>
     public int MaxSeconds { get; init; } = StsLimits.MaxRoleSeconds;
 
     /// <summary>The verified web identity, or null if the caller used an access key.</summary>
@@ -73,7 +73,7 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
         });
     }
 
-    /// <summary>Parses a role's trust policy. Returns null if it is invalid, in which case the role cannot be assumed.</summary>
+    /// <summary>Parses a role's trust policy. Returns null if the policy is invalid, in which case the role cannot be assumed.</summary>
     public static PolicyDocument? FindTrustPolicy(IdentityRecord role)
     {
         try

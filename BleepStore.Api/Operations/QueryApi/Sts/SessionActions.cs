@@ -54,7 +54,8 @@ internal sealed class SessionActions(IMetadataStore metadata, QueryAuthorizer au
         var tags = request.Tags(StsLimits.MaxSessionTags);
         var arn = IdentityArn.ForFederatedUser(request.Caller.AccountNumber, name);
 
-        // Policies can grant access based on session tags, so unrestricted tagging would allow privilege escalation.
+        // Require sts:TagSession. Policies can grant access based on session tags, so a caller who could set any tag could gain extra
+        // permissions.
         if (!tags.IsEmpty && !await authorizer.IsAllowedAsync(request, "sts:TagSession", arn, cancellationToken))
         {
             return QueryErrors.AccessDenied.WithMessage($"User: {request.Caller.Arn} is not authorized to perform: sts:TagSession on resource: {arn}");

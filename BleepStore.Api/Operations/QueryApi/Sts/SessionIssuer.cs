@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Sts;
 
-/// <summary>Issues temporary credentials and writes them to STS responses. The secret is not exposed anywhere else.</summary>
+/// <summary>Issues temporary credentials and writes them to STS responses. Only that response reveals the secret access key.</summary>
 internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
 {
     private const string KeyAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -15,7 +15,8 @@ internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)
     /// <summary>Creates a session that starts at the current time.</summary>
     public CallerSession Begin(SessionKind kind, string name, int seconds)
     {
-        // Truncate to the token's one-second precision so that the reported and enforced expiration times match.
+        // The session token stores times in whole seconds. Drop the fraction here, so that the expiration in the response matches the
+        // expiration in the token.
         var now = DateTimeOffset.FromUnixTimeSeconds(time.GetUtcNow().ToUnixTimeSeconds());
         return new CallerSession(kind, name, now, now.AddSeconds(seconds));
     }

@@ -10,7 +10,7 @@ namespace BleepStore.Api.Operations.QueryApi.Sts;
 /// <summary>Parses and validates the session parameters of STS requests.</summary>
 internal static class SessionRequest
 {
-    /// <summary>The session's name.</summary>
+    /// <summary>Reads and validates the session name.</summary>
     /// <exception cref="QueryException">ValidationError: the name is missing or invalid.</exception>
     public static string GetSessionName(this QueryRequest request, string parameter, int maxLength)
     {
@@ -51,7 +51,9 @@ internal static class SessionRequest
         return policies.Count == 0 ? null : policies.DrainToImmutable();
     }
 
-    /// <summary>Returns the size of the session policies and tags as a percentage of the limit.</summary>
+    /// <summary>
+    /// Returns PackedPolicySize: the combined size of the session policies and tags, as a percentage of the maximum size.
+    /// </summary>
     /// <exception cref="QueryException">PackedPolicyTooLarge: the size exceeds the limit.</exception>
     public static int PackedSize(ImmutableArray<string>? policies, ImmutableArray<KeyValuePair<string, string>> tags)
     {

@@ -65,7 +65,7 @@ internal sealed partial class WebIdentityActions(
         }
     }
 
-    /// <summary>Verifies a token against the providers that an account has registered.</summary>
+    /// <summary>Verifies a token. Its issuer must be registered as an OIDC provider in the account.</summary>
     /// <exception cref="WebIdentityException">The provider is not registered, or the token is invalid.</exception>
     public async ValueTask<WebIdentity> VerifyAsync(WebIdentityToken token, string? accountId, CancellationToken cancellationToken)
     {
@@ -82,7 +82,10 @@ internal sealed partial class WebIdentityActions(
             ? role
             : null;
 
-    /// <summary>Returns true if the role's trust policy allows the verified identity, its session tags and its source identity.</summary>
+    /// <summary>
+    /// Returns true if the role's trust policy allows the web identity to assume the role. If the token has session tags or a source
+    /// identity, the policy must also allow <c>sts:TagSession</c> or <c>sts:SetSourceIdentity</c>, respectively.
+    /// </summary>
     public bool IsTrusted(QueryRequest request, IdentityRecord role, RoleSessionOptions options)
     {
         if (RoleSessions.FindTrustPolicy(role) is not { } trust)
