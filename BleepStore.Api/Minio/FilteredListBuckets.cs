@@ -12,8 +12,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Minio;
 
 /// <summary>
-/// MinIO's ListBuckets. If the caller lacks <c>s3:ListAllMyBuckets</c>, the response lists only those buckets in the caller's account for
-/// which the caller has <c>s3:ListBucket</c> or <c>s3:GetBucketLocation</c>.
+/// MinIO's ListBuckets. If the caller lacks <c>s3:ListAllMyBuckets</c>, the response is filtered. It lists a bucket of the caller's account
+/// only if the caller has <c>s3:ListBucket</c> or <c>s3:GetBucketLocation</c> on that bucket.
 /// </summary>
 internal sealed class FilteredListBuckets(IMetadataStore metadata, Authorizer authorizer, StoreRegion region, ListingLimiter limiter) : IS3Operation
 {

@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Minio;
 
 /// <summary>
-/// A MinIO API that is served under one path prefix on the S3 listener. The request arrives unauthenticated, so the implementation must verify it
-/// and write the whole response, including errors.
+/// A MinIO API that is served under one path prefix on the S3 listener. The request arrives unauthenticated, so the implementation must
+/// verify the signature and write the whole response, including errors.
 /// </summary>
 internal interface IMinioRoutes
 {

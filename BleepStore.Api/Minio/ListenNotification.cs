@@ -62,8 +62,8 @@ internal sealed class ListenNotification(
 
     private async Task StreamAsync(S3Request request, EventRule filter, int? ping, PipeWriter output, CancellationToken cancellationToken)
     {
-        // Subscribe before sending the response headers, so that the client misses no event that occurs on this server after the headers
-        // arrive.
+        // Subscribe before sending the response headers, so that a client that has received the headers gets every later event from this
+        // server.
         var events = live.Subscribe();
         try
         {
@@ -121,7 +121,7 @@ internal sealed class ListenNotification(
     }
 
     // Compare the owner as well as the name, because another account can reuse the name of a deleted bucket.
-    // In a bucket creation event, the owner is stored as the principal.
+    // A bucket creation event has no BucketOwner; its Principal is the owner.
     private static bool IsInScope(S3Request request, OutboxEvent row)
     {
         var owner = row.Intent.BucketOwner.Length > 0 ? row.Intent.BucketOwner : row.Intent.Principal;
@@ -168,7 +168,8 @@ internal sealed class ListenNotification(
                 return false;
             }
 
-            // The request uses the key's policy as it was when the client connected. If that policy has changed, end the stream so that the client reconnects.
+            // The request holds a copy of the access key's policy, taken when the client connected. If the policy has changed since then,
+            // end the stream, so that the client reconnects under the new policy.
             if (caller.SourceKey is { } key
                 && !(await credentials.FindAsync(key.AccessKey, cancellationToken) is { Active: true } current
                     && current.SourceKey == key && current.KeyPolicy == caller.KeyPolicy))

@@ -24,9 +24,9 @@ internal sealed class MinioAssumeRole(
             : await CreateSessionAsync(request, cancellationToken),
     });
 
-    // AWS SDKs require a role ARN, so MinIO's users pass a placeholder and get a session with their own permissions. An ARN that names an
-    // account on this server never counts as a placeholder. Otherwise, a mistyped or deleted role would give the session the caller's
-    // permissions, which may be broader than the role's.
+    // AWS SDKs require a role ARN, so MinIO's users pass a placeholder and get a session with their own permissions. An ARN counts as a
+    // placeholder only if it does not name an account on this server. Without that rule, a mistyped or deleted role would be taken for a
+    // placeholder. The session would then get the caller's permissions, which may be broader than the role's.
     private async ValueTask<bool> NamesLocalRoleAsync(QueryRequest request, CancellationToken cancellationToken)
         => request.Find("RoleArn") is { } arn && IdentityArn.TryParse(arn) is { } parsed && await accounts.FindIdAsync(parsed.Account, cancellationToken) is not null;
 

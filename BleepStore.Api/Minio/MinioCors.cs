@@ -30,7 +30,7 @@ internal static class MinioCors
                 AllowedMethods = ["GET", "PUT", "POST", "DELETE", "HEAD"],
                 AllowedHeaders = ["*"],
 
-                // Browsers ignore the wildcard in a request with credentials, so the common headers are also listed by name.
+                // Browsers ignore "*" in this list if the request has credentials, so the common headers are also listed by name.
                 ExposeHeaders =
                 [
                     "Date", "ETag", "Accept-Ranges", "Content-Range", "Content-Encoding", "Content-Length", "Content-Disposition", "Retry-After",
@@ -41,7 +41,7 @@ internal static class MinioCors
         };
     }
 
-    /// <summary>Applies the default rule to a request that addresses no bucket.</summary>
+    /// <summary>Applies the default rule to a request that is not for a bucket, such as an STS call.</summary>
     public static void WriteHeaders(HttpContext context, DefaultOrigins defaults)
     {
         var request = new CorsRequest(context.Request.Headers.Origin.ToString(), context.Request.Method, []);

@@ -6,7 +6,7 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Api.Minio;
 
 /// <summary>
-/// Detects a directory that holds MinIO's data, whether or not the compatibility mode is on. BleepStore cannot read that data, so a new
+/// Detects a directory that holds MinIO's data, whether or not MinIO compatibility mode is on. BleepStore cannot read that data, so a new
 /// store in that directory would be empty and all objects would appear to be lost.
 /// </summary>
 internal static class MinioDataDirectory
@@ -17,8 +17,8 @@ internal static class MinioDataDirectory
     /// <summary>Returns the configured directory that holds MinIO's data, or null if there is none.</summary>
     public static string? Find(BleepStoreOptions options)
     {
-        // MinIO keeps its data directly in the data directory. By default, the following paths are subdirectories of that directory, so
-        // look for MinIO's data in their parents.
+        // MinIO keeps .minio.sys at the top level of its data directory. By default, the paths below are subdirectories of the data
+        // directory, so look for .minio.sys in their parent directories.
         string?[] nested =
         [
             options.Metadata.Engine == MetadataEngine.Local ? options.Metadata.Directory : null,
@@ -29,8 +29,11 @@ internal static class MinioDataDirectory
             .FirstOrDefault(directory => directory is not null && Directory.Exists(Path.Join(directory, ".minio.sys")));
     }
 
-    /// <summary>Stops a command before it writes to MinIO's directory. A store that already exists there still opens.</summary>
-    /// <exception cref="StartException">The directory holds MinIO's data and no store.</exception>
+    /// <summary>
+    /// Stops a command before it writes to MinIO's directory. If a BleepStore store already exists at the configured paths, the command may
+    /// continue.
+    /// </summary>
+    /// <exception cref="StartException">The directory holds MinIO's data, and no BleepStore store exists.</exception>
     public static void Reject(BleepStoreOptions options)
     {
         if (Find(options) is { } directory && !HasStore(options))

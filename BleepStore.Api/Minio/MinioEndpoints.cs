@@ -10,7 +10,8 @@ internal sealed class MinioEndpoints(IEnumerable<IMinioRoutes> routes, S3Request
     private readonly IMinioRoutes[] _routes = [.. routes];
 
     /// <summary>
-    /// Adds CORS headers to a request that will not reach the S3 pipeline, and answers health probes. Returns true if the response is complete.
+    /// Answers health probes. Also adds CORS headers to the responses to health probes and STS requests, which bypass the S3 pipeline.
+    /// Returns true if the response is complete.
     /// </summary>
     public async ValueTask<bool> PrepareAsync(HttpContext context)
     {

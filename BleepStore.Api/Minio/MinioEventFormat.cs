@@ -10,7 +10,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>Writes events in MinIO's JSON format, and collects the extra values that the AWS format does not need.</summary>
+/// <summary>
+/// Writes events in MinIO's JSON format. Also collects the request details that only this format needs, such as the user agent.
+/// </summary>
 internal sealed class MinioEventFormat(BleepStoreOptions options, IMetadataStore metadata) : IEventDetails
 {
     private const string Principal = "principal";
@@ -29,7 +31,9 @@ internal sealed class MinioEventFormat(BleepStoreOptions options, IMetadataStore
         .SetItem(Endpoint, Truncate($"{(request.Incoming.IsTls ? "https" : "http")}://{request.Incoming.Host}"))
         .SetItem(Principal, request.Caller is Caller.Account caller ? caller.User ?? caller.SourceKey?.AccessKey ?? caller.AccessKey : "");
 
-    /// <summary>Writes the message that is delivered to a target. The key inside the record is URL-encoded.</summary>
+    /// <summary>
+    /// Writes the message for a notification target, such as a webhook. The object key inside <c>Records</c> is URL-encoded.
+    /// </summary>
     public void WriteMessage(Utf8JsonWriter json, OutboxEvent row)
     {
         json.WriteStartObject();

@@ -30,8 +30,8 @@ internal static class MinioEventNames
         ("s3:LifecycleExpiration:DeleteMarkerCreated", "s3:ObjectRemoved:DeleteMarkerCreated"),
     ];
 
-    // Other MinIO event names. They must be accepted, because clients subscribe to them together with the names above.
-    // BucketCreated and BucketRemoved are sent only to ListenNotification clients.
+    // Other MinIO event names. Clients list these names in the same subscription as the names above, so rejecting one would fail the whole
+    // subscription. BucketCreated and BucketRemoved are sent only to ListenNotification clients.
     private static readonly ImmutableArray<string> Others =
     [
         BucketCreated, BucketRemoved, "s3:ObjectAccessed:Get", "s3:ObjectAccessed:Head", "s3:ObjectAccessed:GetRetention", "s3:ObjectAccessed:GetLegalHold",

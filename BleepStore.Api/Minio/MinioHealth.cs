@@ -4,12 +4,16 @@ using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>Serves the unauthenticated probes under <c>/minio/health/</c>, which Compose health checks and <c>mc ready</c> call.</summary>
+/// <summary>
+/// Serves the unauthenticated probes under <c>/minio/health/</c>, which are used by <c>mc ready</c> and by Docker Compose health checks.
+/// </summary>
 internal sealed class MinioHealth(HealthMonitor checks, DrainState drain)
 {
     private const string Prefix = "/minio/health/";
 
-    /// <summary>Returns true if the request target is a probe. Other paths under the prefix remain object keys.</summary>
+    /// <summary>
+    /// Returns true if the request target is a probe. Any other path under <c>/minio/health/</c> is handled as a request for an S3 object.
+    /// </summary>
     public static bool IsProbe(string method, string target)
         => target.StartsWith(Prefix, StringComparison.Ordinal)
             && (HttpMethods.IsGet(method) || HttpMethods.IsHead(method))

@@ -16,16 +16,23 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
 {
     public const string AllowedSecrets = "8 to 256 characters, without control characters";
 
-    /// <summary>Unlike a generated secret, a MinIO password can contain spaces and characters outside ASCII.</summary>
+    /// <summary>
+    /// Returns true if the text is a valid password. Unlike a generated secret, a MinIO password can contain spaces and characters outside
+    /// ASCII.
+    /// </summary>
     public static bool IsSecret(string text) => Encoding.UTF8.GetByteCount(text) >= 8 && text.Length <= 256 && !text.Any(char.IsControl);
 
     public static bool IsServiceAccount(CredentialRecord key) => key.Origin != CredentialOrigin.Configuration && key.AccessKey != key.PrincipalId;
 
-    /// <summary>Converts MinIO's expiration, where the Unix epoch or an earlier time means never.</summary>
+    /// <summary>
+    /// Converts a MinIO expiration time. Returns null for the Unix epoch or earlier, which means that the key never expires.
+    /// </summary>
     public static DateTimeOffset? ToExpiry(DateTimeOffset? expiration)
         => expiration > DateTimeOffset.UnixEpoch ? DateTimeOffset.FromUnixTimeSeconds(expiration.Value.ToUnixTimeSeconds()) : null;
 
-    /// <summary>Returns the text of a service account's policy, or null if the account inherits all of its parent's permissions.</summary>
+    /// <summary>
+    /// Returns the text of a service account's policy, or null if the service account inherits all of its parent user's permissions.
+    /// </summary>
     public static string? ToPolicyText(JsonElement policy)
     {
         var isBlank = policy.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null
@@ -34,7 +41,7 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
     }
 
     /// <summary>Builds the record of a new key without storing it.</summary>
-    /// <param name="user">The owner, or null for the account root.</param>
+    /// <param name="user">The user that owns the key, or null for the account's root user.</param>
     public CredentialRecord NewRecord(string account, string? user, string accessKey, string secret) => new()
     {
         AccessKey = accessKey,
@@ -50,8 +57,8 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
     public string GetSecret(CredentialRecord key) => Encoding.UTF8.GetString(rootKey.Unwrap(key.WrappedSecret.Span, StoreCredentialLookup.ContextOf(key.AccessKey)));
 
     /// <summary>
-    /// Returns the key with the given secret. If the secret changes, the key also gets a new creation time, which revokes the sessions that
-    /// were created with the old secret.
+    /// Returns the key record with its secret set to <paramref name="secret"/>. If the secret changes, the key also gets a new creation
+    /// time. The new time revokes the sessions that were created with the old secret.
     /// </summary>
     public CredentialRecord WithSecret(CredentialRecord key, string secret)
         => GetSecret(key) == secret ? key : key with { WrappedSecret = Wrap(key.AccessKey, secret), CreatedAt = time.GetUtcNow() };
@@ -60,8 +67,8 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
 
     public async ValueTask<IdentityStatus> CreateAsync(CredentialRecord key, int limit, CancellationToken cancellationToken)
     {
-        // S3 responses show a key's display name as the owner's name. If the key belongs to an account root, use the account's display
-        // name.
+        // S3 responses show a key's display name as the owner's name. If the key belongs to an account's root user, use the account's
+        // display name.
         var account = key.IsAccountRoot ? await metadata.FindAccountAsync(key.AccountId, cancellationToken) : null;
         var named = key with { DisplayName = account?.DisplayName ?? key.DisplayName };
         return await metadata.ExecuteAsync(new CreateAccessKey { Time = time.GetUtcNow(), Credential = named, Limit = limit }, cancellationToken);

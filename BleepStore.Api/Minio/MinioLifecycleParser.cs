@@ -3,7 +3,10 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>Rewrites MinIO's looser lifecycle syntax into the AWS form, and parses the result with MinIO's additional actions allowed.</summary>
+/// <summary>
+/// Parses a lifecycle configuration from a MinIO client. MinIO's syntax is looser than AWS's, so the XML is first rewritten into the AWS
+/// form. Lifecycle actions that only MinIO defines are accepted.
+/// </summary>
 internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfiguration>
 {
     public LifecycleConfiguration Parse(ReadOnlyMemory<byte> body)
@@ -16,7 +19,7 @@ internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfi
 
         var rules = Without(root, "ExpiryUpdatedAt").Allow("Rule").Children;
 
-        // AWS requires all rules to have a Prefix, or all to have a Filter.
+        // AWS does not allow a mix of rule styles: either every rule has a Prefix, or every rule has a Filter.
         var usesFilters = !rules.All(rule => rule.Child("Prefix") is not null && rule.Child("Filter") is null);
         return LifecycleConfiguration.Parse(
             root with { Children = [.. rules.Select(rule => TranslateActions(usesFilters ? WithFilter(rule) : rule))] }, isStrict: false);

@@ -8,8 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Minio;
 
 /// <summary>
-/// Parses notification configurations that contain MinIO's ARNs (<c>arn:minio:sqs:REGION:ID:TYPE</c>). Such destinations use MinIO's event
-/// names, and their filters may overlap. Destinations with other ARNs keep the AWS rules and message format.
+/// Parses notification configurations that contain MinIO's ARNs (<c>arn:minio:sqs:REGION:ID:TYPE</c>). Destinations with such an ARN use
+/// MinIO's event names, and their filters may overlap. Destinations with other ARNs keep the AWS rules and message format.
 /// </summary>
 internal sealed class MinioNotificationParser(DeliverySettings delivery) : IConfigurationParser<NotificationConfiguration>
 {
@@ -43,8 +43,8 @@ internal sealed class MinioNotificationParser(DeliverySettings delivery) : IConf
         var target = NotificationTarget.Parse(node.Allow("Id", Queue.ArnElement, "Event", "Filter"), Queue, isStrict: false);
         MinioEventNames.Validate(target.Events);
 
-        // A MinIO ARN ends in ID:TYPE, where ID is the target name. In an AWS ARN, the target name is the last component instead. Use the
-        // last component only if it names a configured target and ID does not.
+        // A MinIO ARN ends in ID:TYPE, where ID is the target name. An AWS ARN has the target name at the end, in the position of TYPE.
+        // Accept both forms: use TYPE as the name if TYPE is a configured target and ID is not. Otherwise, use ID.
         var parts = target.Arn.Split(':');
         var name = !IsConfigured(parts[4]) && IsConfigured(parts[5]) ? parts[5] : parts[4];
         if (name.Contains('/', StringComparison.Ordinal))

@@ -4,14 +4,17 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>Translates MinIO's environment variables and defaults into settings. It never replaces a setting that is configured directly.</summary>
+/// <summary>
+/// Translates MinIO's environment variables and defaults into settings. A setting that is configured directly in BleepStore's own
+/// configuration always takes precedence.
+/// </summary>
 /// <param name="isSet">Returns true if a setting path, such as <c>server:port</c>, is configured directly.</param>
 internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environment, Func<string, bool> isSet)
 {
     /// <summary>MinIO's well-known default access key and secret key.</summary>
     public const string DefaultKey = "minioadmin";
 
-    /// <summary>The source name reported for the <c>server</c> command's default values.</summary>
+    /// <summary>The text that is shown as a setting's origin when the value is a default of the <c>bleepstore server</c> command.</summary>
     public const string DefaultOrigin = "default of bleepstore server";
 
     private const string WebhookPrefix = "MINIO_NOTIFY_WEBHOOK_";
@@ -29,8 +32,11 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
     /// </summary>
     public ImmutableArray<string> Warnings => [.. _warnings, .. _variables.Unread.Select(name => $"the variable {name} has no effect; {FindAdvice(name)}.")];
 
-    /// <summary>Returns the settings by path.</summary>
-    /// <param name="flags">The command-line overrides, which show whether the <c>server</c> command is running.</param>
+    /// <summary>Returns the translated settings, keyed by setting path.</summary>
+    /// <param name="flags">
+    /// The settings from the command line. MinIO's defaults are added only if these settings come from the <c>bleepstore server</c>
+    /// command.
+    /// </param>
     /// <exception cref="ConfigurationException">A variable is invalid.</exception>
     public IReadOnlyDictionary<string, SourcedValue> Translate(IReadOnlyDictionary<string, SourcedValue> flags)
     {
@@ -44,8 +50,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         Add("console:url", _variables.Find("MINIO_BROWSER_REDIRECT_URL"));
         Add("console:s3_url", _variables.Find("MINIO_SERVER_URL"));
 
-        // Ignore the origin "*". By default, the server already allows all origins, unless it uses well-known keys such as minioadmin. With
-        // such keys, CORS is disabled for safety, and applying "*" would remove that protection.
+        // Ignore the variable if it contains "*". The server already allows all origins by default. The exception is a server with a
+        // well-known secret key such as minioadmin, which disables CORS for safety. Applying "*" would remove that protection.
         if (_variables.Find("MINIO_API_CORS_ALLOW_ORIGIN") is { } origins && !origins.Value.Split(',', StringSplitOptions.TrimEntries).Contains("*", StringComparer.Ordinal))
         {
             Add("server:cors_default_origins", origins);
@@ -141,7 +147,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             _values[entry + ":url"] = url ?? throw new ConfigurationException($"{name} is on, so {WebhookPrefix}ENDPOINT{suffix} must be set.");
             if (token is { } value)
             {
-                // A token that includes a scheme is sent as it is.
+                // A token that already has an authentication scheme, such as "Basic abc", is sent unchanged.
                 _values[entry + ":authorization"] = value.Value.Contains(' ', StringComparison.Ordinal) ? value : value with { Value = "Bearer " + value.Value };
             }
         }
@@ -160,8 +166,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             AddDefault("auth:secret_key", new(DefaultKey, DefaultOrigin));
         }
 
-        // If the S3 port is not the default, use any free admin port, as MinIO's console does. A second server on the same host then needs
-        // only a different --address.
+        // If the S3 port is not the default, pick any free port for the admin listener, as MinIO does for its console. To start a second
+        // server on the same host, a user then has to change only --address.
         if ((flags.GetValueOrDefault("server:port").Value ?? _values.GetValueOrDefault("server:port").Value) is not (null or "9000"))
         {
             AddDefault("server:admin_port", new("0", DefaultOrigin));

@@ -7,7 +7,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Minio.Admin;
 
-/// <summary>Authorizes MinIO admin calls. An account root can make every call for its account. Other callers need a policy with <c>admin:</c> actions.</summary>
+/// <summary>
+/// Authorizes MinIO admin calls. An account's root user can make every call for that account. Other callers need a policy with
+/// <c>admin:</c> actions.
+/// </summary>
 internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthorizer iam, RootAccount root)
 {
     public async Task<bool> IsAllowedAsync(AdminCall call, string action, CancellationToken cancellationToken)
@@ -23,7 +26,7 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
         }
     }
 
-    /// <summary>Authorizes a call that affects the whole server, which only the root account can make.</summary>
+    /// <summary>Authorizes a call that affects the whole server. The caller must belong to the server's root account.</summary>
     /// <exception cref="MinioAdminException">The caller belongs to another account.</exception>
     public void RequireRootAccount(AdminCall call)
     {
@@ -34,11 +37,11 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
     }
 
     /// <summary>
-    /// Authorizes a call about one user's credentials. As on MinIO, users can manage their own credentials unless a policy denies it. This
-    /// rule does not apply to a session, or to a key that has a policy or an expiration. Such a caller could otherwise create a key without
-    /// those limits.
+    /// Authorizes a call about one user's credentials. As on MinIO, users need no Allow statement to manage their own credentials, although
+    /// a Deny statement still blocks them. A caller does need an Allow statement if it uses temporary credentials, or an access key that
+    /// has a policy or an expiration. Otherwise, that caller could escape its limits by creating an unrestricted key.
     /// </summary>
-    /// <param name="user">The owner of the credentials, or null for the account root.</param>
+    /// <param name="user">The owner of the credentials, or null for the account's root user.</param>
     /// <param name="iamAction">
     /// The equivalent IAM action. If a policy denies this action, users cannot manage their own credentials.
     /// </param>
@@ -61,8 +64,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
 
     private async Task<PolicyDecision> DecideAsync(AdminCall call, string action, string resource, CancellationToken cancellationToken)
     {
-        // A session that does not belong to a role could use admin calls to create credentials that outlive the session. Reject such
-        // sessions, as IAM does.
+        // As IAM does, reject temporary credentials unless they belong to a role. Otherwise, a caller could use them to create credentials
+        // that remain valid after the session ends.
         if (call.Caller.Session is { Kind: SessionKind.Own or SessionKind.Federated })
         {
             throw AdminErrors.AccessDenied("Temporary credentials can make admin calls only if they belong to a role.");

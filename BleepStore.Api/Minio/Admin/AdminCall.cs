@@ -11,8 +11,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Minio.Admin;
 
 /// <summary>One call of the MinIO admin API.</summary>
-/// <param name="Name">The path after the API version.</param>
-/// <param name="Action">The required action, or null if the handler authorizes the call itself.</param>
+/// <param name="Name">The part of the URL path after the API version, such as <c>add-user</c>.</param>
+/// <param name="Action">The policy action that the caller must be allowed, or null if the handler authorizes the call itself.</param>
 /// <param name="Handler">Returns the JSON response, or null for an empty one.</param>
 internal sealed record AdminOperation(string Method, string Name, string? Action, Func<AdminCall, CancellationToken, Task<JsonNode?>> Handler)
 {
@@ -44,10 +44,13 @@ internal sealed class AdminCall(VerifiedRequest request, Caller.Account caller, 
 
     public string Account => caller.AccountId;
 
-    /// <summary>Sets the changed identity or key in the audit record. Use this when no query parameter identifies the resource.</summary>
+    /// <summary>
+    /// Sets the audit record's resource: the identity or access key that the call changes. Use this when no query parameter identifies the
+    /// resource.
+    /// </summary>
     public void SetResource(string? name) => audit.Resource = name;
 
-    /// <summary>Adds a value from the body to the audit record. It must not be a secret.</summary>
+    /// <summary>Adds a value from the request body to the audit record. Never pass a secret.</summary>
     public void AddDetail(string name, string? value) => audit.Details.Add((name, value));
 
     /// <summary>Returns a query parameter, or null if it is absent or empty.</summary>

@@ -45,7 +45,7 @@ internal static class AdminViews
         }
     }
 
-    /// <summary>Returns the name of a new group or policy.</summary>
+    /// <summary>Validates the name of a new group or policy, and returns it unchanged.</summary>
     /// <exception cref="MinioAdminException">IAM does not allow the name.</exception>
     public static string CheckName(string? name)
         => name is not null && IamNames.IsName(name, IamLimits.MaxName) && !name.Contains(',', StringComparison.Ordinal) ? name

@@ -123,7 +123,8 @@ internal sealed partial class MinioAdminRoutes(
 
     private async Task<(VerifiedRequest Request, Caller.Account Caller, string Secret)> AuthenticateAsync(IncomingRequest incoming, CancellationToken cancellationToken)
     {
-        // A presigned URL would give admin access to anyone who has it, and Signature Version 2 does not cover the query parameters.
+        // Require Signature Version 4 in the Authorization header. A presigned URL would give admin access to anyone who has the URL.
+        // Signature Version 2 does not sign the query parameters.
         if (incoming.Header("Authorization")?.StartsWith(SignatureV4.Algorithm, StringComparison.Ordinal) != true
             || await verifier.VerifyAsync(incoming, cancellationToken) is not { IsPresigned: false, Caller: Caller.Account caller } verified)
         {

@@ -6,8 +6,9 @@ using Konscious.Security.Cryptography;
 namespace BleepStore.Api.Minio.Admin;
 
 /// <summary>
-/// Encrypts and decrypts MinIO admin payloads with a key derived from the caller's secret. A payload is a 32-byte salt, an algorithm byte, an 8-byte
-/// nonce, and fragments of up to 16 KiB that each end with a tag.
+/// Encrypts and decrypts MinIO admin payloads with a key derived from the caller's secret. A payload starts with a 32-byte salt, an
+/// algorithm byte and an 8-byte nonce. The encrypted data follows in fragments of up to 16 KiB. Each fragment ends with an authentication
+/// tag.
 /// </summary>
 internal sealed class PayloadCipher : IDisposable
 {
@@ -33,8 +34,8 @@ internal sealed class PayloadCipher : IDisposable
     private delegate void Open(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> ciphertext, ReadOnlySpan<byte> tag, Span<byte> plaintext, ReadOnlySpan<byte> associatedData);
 
     /// <summary>
-    /// Derives the key for one response. Call this before making a change. If derivation failed after the change, the client would never
-    /// receive the result.
+    /// Derives the encryption key for one response, and returns a function that encrypts the response. Call this before the request changes
+    /// any state. Otherwise, a failed derivation would leave the change in effect without the client receiving the result.
     /// </summary>
     /// <exception cref="MinioAdminException">Too many requests are waiting.</exception>
     public async Task<Func<byte[], byte[]>> CreateEncryptorAsync(string secret, CancellationToken cancellationToken)
@@ -107,7 +108,8 @@ internal sealed class PayloadCipher : IDisposable
         return plaintext;
     }
 
-    // A fragment's associated data is one byte that flags the final fragment, followed by the tag of an empty message with sequence number 0.
+    // A fragment's associated data has two parts. The first byte shows whether the fragment is the last one. The rest is the authentication
+    // tag that results from encrypting an empty message with sequence number 0.
     private static byte[] AssociatedData(Seal seal, byte[] header, bool isFinal)
     {
         var data = new byte[1 + TagBytes];

@@ -12,8 +12,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Minio.Admin;
 
 /// <summary>
-/// Resolves MinIO policy names to the account's managed policies, MinIO's built-in policies or AWS managed policies, in that order. A built-in
-/// policy is stored as a managed policy when it is first attached, so it keeps working without the compatibility mode.
+/// Finds a policy by name. Searches the account's managed policies first, then MinIO's built-in policies, then the AWS managed policies.
+/// When a built-in policy is first attached, it is saved as a managed policy of the account. The attachment therefore keeps working if
+/// MinIO compatibility mode is turned off.
 /// </summary>
 internal sealed class PolicyCatalog(IdentityEditor identities)
 {
@@ -27,9 +28,10 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
     }.ToFrozenDictionary(pair => pair.Key, pair => $$"""{"Version":"2012-10-17","Statement":[{{pair.Value}}]}""", StringComparer.Ordinal);
 
     /// <summary>
-    /// Translates a policy that a client sent. Rejects a policy that would lose part of its meaning, because the response cannot carry a warning.
+    /// Translates a policy from MinIO's syntax to IAM's. Rejects the policy if part of it would be lost in translation, because the admin
+    /// API has no way to return a warning.
     /// </summary>
-    /// <exception cref="MinioAdminException">The policy is invalid or has no equivalent.</exception>
+    /// <exception cref="MinioAdminException">The policy is invalid or cannot be translated completely.</exception>
     public static string Translate(string text)
     {
         const string code = "XMinioMalformedIAMPolicy";
@@ -78,7 +80,7 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
         return new IdentityRecord { AccountId = call.Account, Kind = IdentityKind.Policy, Name = name, Id = "", Document = document };
     }
 
-    /// <summary>Returns the ARN with which to attach a policy, and stores a built-in policy if necessary.</summary>
+    /// <summary>Returns a policy's ARN. A MinIO built-in policy is first saved in the account, if it is not already there.</summary>
     public async Task<string> GetArnAsync(AdminCall call, string name, CancellationToken cancellationToken)
     {
         var policy = await GetAsync(call, name, cancellationToken);

@@ -21,7 +21,7 @@ internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog 
     {
         var name = AdminViews.CheckName(call.Get("name"));
 
-        // mc sends the file as it is, and editors on Windows add a byte order mark or save UTF-16.
+        // mc sends the policy file unchanged. A file that was saved on Windows may have a byte order mark or be encoded as UTF-16.
         using var reader = new StreamReader(new MemoryStream(await call.ReadAsync(cancellationToken)), new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true));
         try
         {

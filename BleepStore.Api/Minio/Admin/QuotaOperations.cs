@@ -4,7 +4,10 @@ using BleepStore.Api.Rules.Quotas;
 
 namespace BleepStore.Api.Minio.Admin;
 
-/// <summary>The calls behind <c>mc quota</c>. MinIO limits only bytes, so a bucket's object limit is left as it is.</summary>
+/// <summary>
+/// The calls behind <c>mc quota</c>. A MinIO quota limits only bytes, so these calls do not change a bucket's limit on the number of
+/// objects.
+/// </summary>
 internal sealed class QuotaOperations(BucketQuotas quotas, AdminAuthorizer authorizer) : IAdminOperations
 {
     public IEnumerable<AdminOperation> Operations =>

@@ -76,8 +76,8 @@ internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKe
         call.AddDetail("status", body.NewStatus);
         var updated = key with
         {
-            // MinIO removes the key's policy when an update omits it. Keep the policy instead, so that disabling and enabling a key does not
-            // increase its permissions.
+            // MinIO removes the key's policy when an update omits it. Keep the policy instead, so that an update that only disables or
+            // enables the key does not increase the key's permissions.
             Policy = body.NewPolicy.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? key.Policy : ToPolicy(body.NewPolicy),
             Active = string.IsNullOrEmpty(body.NewStatus) ? key.Active : !AdminViews.ParseIsDisabled(body.NewStatus),
             ExpiresAt = body.NewExpiration is null ? key.ExpiresAt : ToExpiry(body.NewExpiration),

@@ -33,7 +33,8 @@ internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEd
         var names = call.FindAll("users");
         if (call.Find("all") == "true")
         {
-            // Keep the default error message. mc checks for that message before it falls back to listing the caller's own keys.
+            // Do not add a reason to the error message. mc falls back to listing the caller's own keys only if it receives the plain
+            // "Access Denied." message.
             if (!await authorizer.IsAllowedAsync(call, "admin:ListUsers", cancellationToken) || !await authorizer.IsAllowedAsync(call, Action, cancellationToken))
             {
                 throw AdminErrors.AccessDenied();

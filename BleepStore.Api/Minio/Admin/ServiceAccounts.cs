@@ -7,12 +7,15 @@ namespace BleepStore.Api.Minio.Admin;
 /// <summary>Finds service accounts and their owners, and checks that the caller may manage them.</summary>
 internal sealed class ServiceAccounts(IdentityEditor identities, MinioKeys keys, AdminAuthorizer authorizer, RootAccount root, BleepStoreOptions options)
 {
-    /// <summary>The name under which clients know the account root.</summary>
+    /// <summary>
+    /// Returns the user name that MinIO clients see for the root user of the caller's account. For the server's root account, the name is
+    /// the configured access key. For any other account, it is the account ID.
+    /// </summary>
     public string RootName(AdminCall call) => call.Account == root.Id ? options.Auth.AccessKey : call.Account;
 
     public string ParentOf(AdminCall call, CredentialRecord key) => key.IsAccountRoot ? RootName(call) : key.PrincipalId;
 
-    /// <summary>Returns the user or account root with the given name. If no name is given, returns the caller's identity.</summary>
+    /// <summary>Returns the IAM user or root user with the given name. If no name is given, returns the caller's identity.</summary>
     /// <exception cref="MinioAdminException">The owner does not exist, or the action is not allowed.</exception>
     public async Task<IdentityRecord> GetOwnerAsync(AdminCall call, string? name, string action, string iamAction, CancellationToken cancellationToken)
     {

@@ -6,7 +6,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Minio.Admin;
 
-/// <summary>The calls behind <c>mc admin user</c>. A MinIO user is an IAM user with an access key of the same name.</summary>
+/// <summary>
+/// The calls behind <c>mc admin user</c>. A MinIO user is stored as an IAM user plus an access key. The key's ID is the user name, and its
+/// secret is the user's password.
+/// </summary>
 internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, AdminAuthorizer authorizer) : IAdminOperations
 {
     public IEnumerable<AdminOperation> Operations =>

@@ -6,8 +6,8 @@ using System.Text.Json.Serialization;
 namespace BleepStore.Api.Minio.Import;
 
 /// <summary>
-/// The contents of the archive that <c>mc admin cluster iam export</c> writes. Each property holds one JSON file of the archive, as a
-/// dictionary of that file's entries by name.
+/// The contents of the archive that <c>mc admin cluster iam export</c> writes. Each property holds one JSON file of the archive, parsed
+/// into a dictionary that is keyed by name.
 /// </summary>
 internal sealed record IamArchive(
     Dictionary<string, JsonElement>? Policies = null,
@@ -18,7 +18,7 @@ internal sealed record IamArchive(
     [property: JsonPropertyName("group_mappings")] Dictionary<string, IamArchive.Mapping?>? GroupMappings = null,
     [property: JsonPropertyName("stsuser_mappings")] Dictionary<string, IamArchive.Mapping?>? ExternalMappings = null)
 {
-    /// <summary>The limit for the uncompressed contents.</summary>
+    /// <summary>The maximum uncompressed size of the archive.</summary>
     public const int MaxBytes = 24 << 20;
 
     // Importing without one of these files could drop a deny policy, or report every identity as deleted.

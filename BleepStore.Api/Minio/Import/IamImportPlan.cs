@@ -8,7 +8,10 @@ namespace BleepStore.Api.Minio.Import;
 /// <param name="Problems">The differences from the MinIO server that remain after the import.</param>
 internal sealed record IamImportReport(string[] Created, string[] Updated, string[] Deleted, int Unchanged, string[] Notes, string[] Problems);
 
-/// <summary>The phases of an import, in order. A key is created only after every policy that limits its owner is in place.</summary>
+/// <summary>
+/// The phases of an import, in order. Access keys are created after policies, groups and users, so that a new key is restricted by its
+/// user's policies from the start.
+/// </summary>
 internal enum IamImportPhase
 {
     Policies,
@@ -41,8 +44,13 @@ internal sealed class IamImportPlan
     public void Add(IamImportPhase phase, string subject, bool isNew, Func<CancellationToken, ValueTask<IdentityStatus>> apply)
         => _steps.Add(new Step(phase, subject, isNew, apply));
 
-    /// <summary>Applies the changes. A concurrent change to the same items stops the import after the current phase.</summary>
-    /// <param name="changed">Receives the subject and kind of each committed change, possibly from several threads at once.</param>
+    /// <summary>
+    /// Applies the changes. If another request changes one of the items at the same time, the import stops after the current phase.
+    /// </summary>
+    /// <param name="changed">
+    /// Called after each change. The arguments are the item (such as <c>user ann</c>) and the verb (create, update or delete). It may be
+    /// called from several threads at once.
+    /// </param>
     public async Task<IamImportReport> ExecuteAsync(bool isDryRun, Action<string, string> changed, CancellationToken cancellationToken)
     {
         var done = new List<Step>();

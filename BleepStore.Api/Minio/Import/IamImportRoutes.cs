@@ -7,7 +7,10 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Minio.Import;
 
-/// <summary>The admin route that imports MinIO's users, groups, service accounts and policies. It is available in every compatibility mode.</summary>
+/// <summary>
+/// The admin route that imports MinIO's users, groups, service accounts and policies. The route is available even if MinIO compatibility
+/// mode is off.
+/// </summary>
 internal sealed class IamImportRoutes(
     IMetadataStore metadata, IdentityEditor identities, MinioKeys keys, AdminAccounts accounts, RootAccount root, BleepStoreOptions options, AuditLog audit)
     : IAdminRoutes

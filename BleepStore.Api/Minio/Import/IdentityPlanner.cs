@@ -21,8 +21,8 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     private readonly Dictionary<string, List<string>> _memberships = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Translates a policy and reports the differences. A policy that cannot be translated is replaced with one that denies everything,
-    /// because the original may contain a Deny statement.
+    /// Translates a policy from MinIO's syntax to IAM's, and adds any differences to the plan's notes and problems. A policy that cannot be
+    /// translated is replaced with one that denies everything, because skipping it could drop a Deny statement.
     /// </summary>
     public static string Translate(string text, string subject, IamImportPlan plan)
     {
@@ -35,7 +35,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         }
         catch (PolicyException e)
         {
-            plan.Problems.Add($"{subject}: The policy cannot be translated, so it denies everything. {e.Explanation}");
+            plan.Problems.Add($"{subject}: The policy cannot be translated, so it is replaced with a policy that denies everything. {e.Explanation}");
             return DenyAll;
         }
     }
@@ -139,7 +139,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     }
 
     // If IAM rejects the name of a group or policy, or the name is taken, derive a replacement name that is the same in every import.
-    // Clients do not depend on these names.
+    // Renaming is safe, because S3 clients do not refer to groups or policies by name.
     private IdentityRecord NewNamedRecord(IdentityKind kind, string name, string? document)
     {
         var renamed = string.Concat(name.Take(MaxRenamedPrefix).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')) + "-" + ImportMark.Hash(name)[..12];
@@ -167,9 +167,9 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         return !AccessKeys.IsAccessKey(name) ? $"The name must be {AccessKeys.AllowedAccessKeys}."
             : !MinioKeys.IsSecret(user?.SecretKey ?? "") ? $"The secret key must be {MinioKeys.AllowedSecrets}."
             : _claimed.Contains(KeyOf(IdentityKind.User, name)) || (local is not null && local.Name != name) ? "The name differs from another user's name only in case."
-            : local is not null && !ImportMark.IsImported(local) ? "A user with this name exists here and was not created by an import."
+            : local is not null && !ImportMark.IsImported(local) ? "A user with this name exists on this server and was not created by an import."
             : await keys.FindAsync(name, cancellationToken) is { } key && (key.IsAccountRoot || key.AccountId != account || key.PrincipalId != name)
-                ? "The access key belongs to another identity here."
+                ? "The access key belongs to another identity on this server."
             : null;
     }
 
@@ -194,8 +194,9 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         }
     }
 
-    // Create the identity first. Policy attachments and group memberships update counters, so they need a second command. Both commands
-    // record what they wrote in an ImportMark tag, so that an import interrupted between them can resume.
+    // Create the identity in one command, then attach its policies and add it to its groups in a second command. The second command is
+    // needed because it also updates the reference counts of those policies and groups. Each command records the resulting state in an
+    // ImportMark tag, so that the import can resume if it is interrupted between the two.
     private async ValueTask<IdentityStatus> CreateAsync(IdentityRecord wanted, CancellationToken cancellationToken)
     {
         var bare = wanted with { AttachedPolicies = [], Groups = [] };

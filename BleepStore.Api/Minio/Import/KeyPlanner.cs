@@ -6,8 +6,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Minio.Import;
 
-/// <summary>Plans the import of an archive's passwords and service accounts as access keys.</summary>
-/// <param name="rootUser">The name of the source's root user, whose service accounts become keys of the account root.</param>
+/// <summary>
+/// Plans the import of credentials from a MinIO IAM export. Each user password and each service account becomes an access key.
+/// </summary>
+/// <param name="rootUser">
+/// The name of the MinIO server's root user. That user's service accounts become access keys of the target account's root user.
+/// </param>
 internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArchive archive, string account, string? rootUser, IamImportPlan plan)
 {
     private static readonly string[] ExternalClaims = ["ldapUser", "iss", "roleArn"];
@@ -86,7 +90,7 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
         return keys.NewRecord(account, user, accessKey, service.SecretKey!) with
         {
             Active = service.Status is "on" or "enabled",
-            // In BleepStore, the account root has no user name, so substitute the name of MinIO's root user.
+            // In BleepStore, an account's root user has no user name. Replace ${aws:username} with the name of MinIO's root user.
             Policy = user is null ? policy?.Replace("${aws:username}", JsonEncodedText.Encode(service.Parent!).Value, StringComparison.OrdinalIgnoreCase) : policy,
             ExpiresAt = MinioKeys.ToExpiry(service.Expiration),
             Name = string.IsNullOrEmpty(service.Name) ? null : service.Name,
@@ -105,7 +109,7 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
 
         if ((local.AccountId, local.PrincipalId, local.IsAccountRoot) != (wanted.AccountId, wanted.PrincipalId, wanted.IsAccountRoot))
         {
-            plan.Problems.Add($"{subject}: Not imported. The access key belongs to another identity here.");
+            plan.Problems.Add($"{subject}: Not imported. The access key belongs to another identity on this server.");
             return;
         }
 
