@@ -8,8 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// Lists the versions in an import's target bucket. Also updates or removes an imported version if it has changed at the source since an
-/// earlier import run.
+/// Handles the list, update and remove requests of <c>bleepstore import</c>. List returns the object versions in the target bucket. Update
+/// and remove apply to an imported version that has since been changed or deleted on the source server.
 /// </summary>
 internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider time) : IS3Handler
 {
@@ -44,14 +44,17 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
             throw ImportProtocol.Invalid("The version's tags, ACL or lock were changed locally.");
         }
 
-        // Object Lock can forbid removing the version. Check the lock against the earlier of this server's time and the store's reference
-        // time, so that a fast clock cannot end a retention period early.
+        // Object Lock can forbid removing the version. If this server's clock ran fast, a retention period would end early. To prevent
+        // that, also read the database's or cluster's clock, and check the lock against the earlier of the two times.
         var now = (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest;
         var command = new ChangeImportedVersion { Time = now, Bucket = bucket.Name, BucketId = bucket.BucketId, Expected = stored, Changed = changed };
         return ImportProtocol.Respond((await metadata.ExecuteAsync(command, cancellationToken)).Status, bucket, losses);
     }
 
-    /// <summary>Merges each attribute separately. The source's value applies only if the attribute has no local change.</summary>
+    /// <summary>
+    /// Merges the source's tags, ACL, legal hold and retention into the stored version. Each attribute normally takes the source's value,
+    /// unless that attribute was changed on this server after the import.
+    /// </summary>
     private ObjectRecord Merge(ObjectRecord stored, ObjectRecord sent, string ownerId, List<string> losses)
     {
         var wanted = (ImportMark.Parse(sent.ImportMark) ?? throw ImportProtocol.Invalid("The import request is incomplete.")).WithAttributes(sent, ownerId);

@@ -16,8 +16,9 @@ using Commands = BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// Stores imported versions. The data is verified against the source's ETag and checksum, and is committed together with the version's lock, ACL
-/// and encryption. The parts of a multipart object are staged in an ordinary upload.
+/// Stores the object versions that <c>bleepstore import</c> sends. Verifies the data against the ETag and checksum from the source server.
+/// Then commits the data together with the version's Object Lock settings, ACL and encryption settings. The parts of a multipart object are
+/// staged in an ordinary multipart upload.
 /// </summary>
 internal sealed class ImportDataHandler(
     IMetadataStore metadata, BlobWriter blobs, ObjectKeys keys, EncryptionRules encryptions, EncryptionSettings settings, UploadLimits limits, TimeProvider time)
@@ -56,7 +57,8 @@ internal sealed class ImportDataHandler(
         return ImportProtocol.Respond(status, bucket, losses, uploadId);
     }
 
-    // Rejects replacing a version whose tags, ACL or lock were changed locally. Replacing it would undo those changes, and could make a private object public again.
+    // Throws if the request would replace a version whose tags, ACL or Object Lock settings were changed on this server. Replacing the
+    // version would undo those changes, and could make a private object public again.
     private async ValueTask RequireNoLocalChangeAsync(BucketRecord bucket, VersionRequest sent, CancellationToken cancellationToken)
     {
         if (sent.Replaces is { } order && await metadata.FindVersionAsync(bucket.BucketId, sent.Version.Key, order, cancellationToken) is { } stored
@@ -80,8 +82,8 @@ internal sealed class ImportDataHandler(
             throw ImportProtocol.Invalid("The key must be at most 1,024 bytes, and the version ID at most 256 printable ASCII characters.");
         }
 
-        // Order is the timestamp by which versions are sorted. Every later write in the store must get a higher Order. A value far in the
-        // future would therefore force all later writes to use future timestamps too, so reject it.
+        // Order is the timestamp by which versions are sorted. Reject a value that is far in the future. Every later write must get a
+        // higher Order, so one such value would push the timestamps of all later writes into the future too.
         if (version.Order <= 0 || version.Order > time.GetUtcNow().AddDays(1).UtcTicks)
         {
             throw ImportProtocol.Invalid("The clocks of the import command and the server differ by more than a day.");
@@ -126,8 +128,8 @@ internal sealed class ImportDataHandler(
         var encryption = await CreateKeyAsync(bucket, sent, cancellationToken);
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm });
 
-        // With a cloud storage backend, only the current version's data may be stored under the object's own key. The backend never stores
-        // a multipart part under that key, so write a noncurrent version as if it were a part.
+        // A cloud storage backend may store data under the object's own key, but only the current version belongs there. Multipart parts
+        // are never stored under that key, so write a noncurrent version as if it were a part.
         var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
         var md5 = Convert.ToHexStringLower(body.Md5);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);
@@ -253,7 +255,8 @@ internal sealed class ImportDataHandler(
 
     private static S3Exception? FindMismatch(ObjectRecord source, long size, string eTag, ChecksumRecord? checksum)
     {
-        // The ETag is a digest of the data only if the source is unencrypted and the ETag has the expected form.
+        // The source's ETag is a digest of the data only if the source object is unencrypted. That ETag must also have the same form as the
+        // computed one: 32 hex digits, plus the same part count suffix for a multipart object.
         var isDigest = source.Encryption is null && eTag.Length > 0 && source.ETag.Length == eTag.Length
             && source.ETag[..32].All(char.IsAsciiHexDigit) && source.ETag.AsSpan(32).SequenceEqual(eTag.AsSpan(32));
         var what = size != source.Size ? "size"

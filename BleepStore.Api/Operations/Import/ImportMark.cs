@@ -6,17 +6,18 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// Short digests of the values that an import last wrote to a version. A later import run compares the digests with the source to detect
-/// changes made there. It also compares them with the stored version to detect changes made on this server. The format is persisted.
+/// Short digests of the values that <c>bleepstore import</c> last wrote to an object version. A later import compares the digests with the
+/// version on the source server to detect changes made there. It also compares them with the stored version to detect changes made on this
+/// server. The mark is stored with the version, in the format of <see cref="ToString"/>.
 /// </summary>
-/// <param name="Bucket">The source bucket's name.</param>
-/// <param name="Server">The source server's address.</param>
-/// <param name="Content">The properties that S3 cannot change without rewriting the version.</param>
+/// <param name="Bucket">A digest of the source bucket's name.</param>
+/// <param name="Server">A digest of the source server's address.</param>
+/// <param name="Content">A digest of the properties that can change only if the version is rewritten, such as its headers.</param>
 internal sealed record ImportMark(string Bucket, string Server, string Content, string Tags, string Retention, string Hold, string Acl)
 {
     private const int DigestBytes = 6;
 
-    /// <summary>Parses a stored mark. Returns null for a version that was written locally.</summary>
+    /// <summary>Parses a stored mark. Returns null for a version that was not imported.</summary>
     public static ImportMark? Parse(string? text)
         => text?.Split('.') is [var bucket, var server, var content, var tags, var retention, var hold, var acl]
             ? new ImportMark(bucket, server, content, tags, retention, hold, acl)
@@ -37,7 +38,7 @@ internal sealed record ImportMark(string Bucket, string Server, string Content, 
         return text.Length == 0 ? "" : Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString())), 0, DigestBytes);
     }
 
-    /// <summary>Returns a copy that describes the version's headers, storage class and encryption.</summary>
+    /// <summary>Returns a copy of this mark with a new digest of the version's headers, storage class and encryption.</summary>
     public ImportMark WithContent(ObjectRecord version)
     {
         var headers = version.Headers;
@@ -52,8 +53,8 @@ internal sealed record ImportMark(string Bucket, string Server, string Content, 
         };
     }
 
-    /// <summary>Returns a copy that describes the version's tags, lock and ACL.</summary>
-    /// <param name="ownerId">The ID by which the version's ACL refers to the bucket owner.</param>
+    /// <summary>Returns a copy of this mark that records the version's tags, retention, legal hold and ACL.</summary>
+    /// <param name="ownerId">The bucket owner's ID, as it appears in the version's ACL.</param>
     public ImportMark WithAttributes(ObjectRecord version, string ownerId) => this with
     {
         Tags = Digest(Flatten(version.Tags)),

@@ -21,7 +21,9 @@ internal static class ImportProtocol
 {
     public const string Parameter = "bleepstore-import";
 
-    /// <summary>Carries a Base64-encoded <see cref="VersionRequest"/>, because the body carries the object data.</summary>
+    /// <summary>
+    /// The header that holds the <see cref="VersionRequest"/> as Base64-encoded JSON. The body is reserved for the object data.
+    /// </summary>
     public const string VersionHeader = "x-amz-bleepstore-import";
 
     public const string Settings = "settings";
@@ -56,7 +58,7 @@ internal static class ImportProtocol
     }
 
     /// <summary>Parses the header that describes the imported version.</summary>
-    /// <exception cref="S3Exception">The header is not a valid request.</exception>
+    /// <exception cref="S3Exception">The header does not contain a valid <see cref="VersionRequest"/>.</exception>
     public static VersionRequest ReadVersion(S3Request request)
     {
         var text = request.Header(VersionHeader) ?? "";
@@ -73,7 +75,10 @@ internal static class ImportProtocol
         return S3Response.FromContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None).With("Content-Type", "application/json");
     }
 
-    /// <summary>Responds with the properties that were not preserved, or with the reason for a rejected command.</summary>
+    /// <summary>
+    /// Converts the status of a metadata write to a response. A success response includes <paramref name="losses"/>, which describes the
+    /// properties that could not be imported. Any other status becomes an S3 error.
+    /// </summary>
     public static S3Response Respond(WriteStatus status, BucketRecord bucket, List<string> losses, string? uploadId = null) => status switch
     {
         WriteStatus.Done => Respond(new VersionResponse([.. losses], uploadId), ImportJson.Default.VersionResponse),

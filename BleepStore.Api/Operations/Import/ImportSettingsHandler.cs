@@ -15,9 +15,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// Creates an import's target bucket and merges the source's settings into it. A setting is written only if it is unset or still has the
-/// value that an earlier import wrote. One transaction updates both the settings and the bucket's <see cref="BucketImportState"/>, which
-/// records what was written.
+/// Creates the target bucket for <c>bleepstore import</c> and merges the source bucket's settings into it. A setting is written only if it
+/// is unset or still has the value that an earlier import wrote. The bucket's <see cref="BucketImportState"/> records which values were
+/// written, and is updated in the same transaction as the settings.
 /// </summary>
 internal sealed class ImportSettingsHandler(
     IMetadataStore metadata,
@@ -66,7 +66,8 @@ internal sealed class ImportSettingsHandler(
         {
             if (found is not null && !BucketQuota.Of(changed).IsUnlimited)
             {
-                // Count the bucket's usage now, because a quota cannot be enforced exactly until the count is complete.
+                // Count the bucket's current usage before saving the quota. The quota cannot be enforced exactly until that count is
+                // complete.
                 await new CountUsage(name, found.BucketId) { Time = time.GetUtcNow() }.RunToEndAsync(metadata, cancellationToken);
             }
 
@@ -123,8 +124,8 @@ internal sealed class ImportSettingsHandler(
             var isFollowed = merge.State.Source == merge.Request.Source;
             var imported = isFollowed ? merge.State.Settings.GetValueOrDefault(setting.Name) : null;
 
-            // Imported versions require versioning, and their locks require Object Lock. If the target bucket lacks either setting, always
-            // apply it. That is safe, because neither setting removes or exposes data.
+            // Imported versions need versioning, and locked versions also need Object Lock. If the source bucket has one of these settings
+            // and the target bucket does not, always apply the setting. That is safe, because neither setting removes or exposes data.
             var isRequired = current is null && setting.Name is ImportedSetting.Versioning or ImportedSetting.Lock;
             if (wanted == current || isRequired || (isFollowed && DigestOf(current) == imported))
             {
@@ -162,7 +163,10 @@ internal sealed class ImportSettingsHandler(
         static string? DigestOf(string? value) => value is null ? null : ImportMark.Digest(value);
     }
 
-    /// <summary>Converts a document to its stored value. Performs the same validation as the corresponding S3 operation.</summary>
+    /// <summary>
+    /// Converts a setting's document from the source bucket to the form that this server stores. Performs the same validation as the
+    /// corresponding S3 operation.
+    /// </summary>
     private async ValueTask<string?> ConvertAsync(Merge merge, ImportedSetting setting, string document, List<string> losses, CancellationToken cancellationToken)
     {
         const string unrestricted = "It grants public access, and a source setting that restricts public access was not preserved.";
@@ -199,8 +203,8 @@ internal sealed class ImportSettingsHandler(
     }
 
     /// <summary>
-    /// Drops the notification rules whose targets are not available on this server, and serializes the rest. Throws
-    /// if no rule remains, which leaves the bucket's current setting unchanged.
+    /// Drops the notification rules whose destinations are not available on this server, and serializes the remaining rules. If no rule
+    /// remains, throws an exception so that the bucket keeps its current notification configuration.
     /// </summary>
     private string FormatDeliverable(NotificationConfiguration notification, BucketRecord bucket, List<string> losses)
     {

@@ -11,8 +11,11 @@ internal static class ImportedAcl
     /// <summary>The portable form of the default ACL.</summary>
     public static readonly AccessControlList Private = CannedAcl.Private("");
 
-    /// <summary>Formats an ACL in the portable form, independent of the order of its grants. Returns null for the default ACL.</summary>
-    /// <param name="ownerId">The ID by which the ACL refers to the bucket owner.</param>
+    /// <summary>
+    /// Formats an ACL in the portable form. Grants are sorted, so their original order does not affect the result. Returns null for the
+    /// default (private) ACL.
+    /// </summary>
+    /// <param name="ownerId">The bucket owner's ID, as it appears in the ACL.</param>
     public static string? Format(AccessControlList acl, string ownerId)
     {
         if (acl.OwnerId == ownerId && acl.Grants is [{ Kind: GranteeKind.CanonicalUser, Permission: AclPermission.FullControl } only] && only.Grantee == ownerId)
@@ -50,7 +53,7 @@ internal static class ImportedAcl
         var owner = await FindAsync(acl.OwnerId);
         if (owner is null)
         {
-            losses.Add($"The owner {acl.OwnerId} is not an account on this server, so the bucket owner takes its place.");
+            losses.Add($"The owner {acl.OwnerId} is not an account on this server, so ownership goes to the bucket owner.");
         }
 
         var grants = new List<AclGrant>();

@@ -12,11 +12,13 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Import;
 
 /// <summary>
-/// A bucket setting that an import copies. The setting's value is represented as normalized text, or as null if it is the default.
+/// A bucket setting that <c>bleepstore import</c> copies. The setting's value is normalized text. Null stands for the default value.
 /// </summary>
 /// <param name="Name">The setting's name, which is also the default for <see cref="Subresource"/>.</param>
-/// <param name="Title">The name in messages.</param>
-/// <param name="Normalize">Converts an S3 document to a value. Throws <see cref="S3Exception"/> if the document is invalid.</param>
+/// <param name="Title">The display name to use in messages.</param>
+/// <param name="Normalize">
+/// Converts the setting's S3 document to normalized text. Throws <see cref="S3Exception"/> if the document is invalid.
+/// </param>
 internal sealed record ImportedSetting(string Name, string Title, Func<string, string?> Normalize)
 {
     public const string Versioning = "versioning";
@@ -80,7 +82,10 @@ internal sealed record ImportedSetting(string Name, string Title, Func<string, s
     /// <summary>The S3 subresource that returns the setting's document.</summary>
     public string Subresource { get; private init; } = Name;
 
-    /// <summary>Converts an S3 document to text for comparison. Unlike <see cref="Normalize"/>, it also accepts MinIO's forms.</summary>
+    /// <summary>
+    /// Converts an S3 document to text for comparison. Unlike <see cref="Normalize"/>, it also accepts MinIO's variants of the lifecycle
+    /// and notification XML.
+    /// </summary>
     public Func<string, string?> ToComparable { get; private init; } = Normalize;
 
     public Func<BucketRecord, string?> Read { get; private init; } = bucket => bucket.Configurations.GetValueOrDefault(Name);
