@@ -5,7 +5,9 @@ namespace BleepStore.Api.Minio;
 /// <summary>Builds the startup warnings for operators who are moving from MinIO.</summary>
 internal static class MinioStartup
 {
-    /// <summary>Returns the warnings to print, in any mode. They never include a configured secret.</summary>
+    /// <summary>
+    /// Returns the warnings to print, whether or not MinIO compatibility is on. The warnings never include a configured secret.
+    /// </summary>
     public static List<string> FindWarnings(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
     {
         List<string> warnings = [.. options.MinioWarnings];

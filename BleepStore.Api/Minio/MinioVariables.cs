@@ -2,7 +2,10 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.Minio;
 
-/// <summary>The <c>MINIO_</c> environment variables, including those in <c>MINIO_CONFIG_ENV_FILE</c>. Tracks which of them have been read.</summary>
+/// <summary>
+/// Holds the <c>MINIO_</c> environment variables, including those in the file that <c>MINIO_CONFIG_ENV_FILE</c> names. Tracks which
+/// variables have been read.
+/// </summary>
 internal sealed class MinioVariables
 {
     private const string Prefix = "MINIO_";
@@ -35,12 +38,14 @@ internal sealed class MinioVariables
 
     public IEnumerable<string> Names => _values.Keys;
 
-    /// <summary>The variables that have not been read, other than those that Kubernetes and Docker inject for a service named <c>minio</c>.</summary>
+    /// <summary>
+    /// The variables that have not been read. Excludes the variables that Kubernetes and Docker inject for a service named <c>minio</c>.
+    /// </summary>
     public IEnumerable<string> Unread => _values
         .Where(variable => !_read.Contains(variable.Key) && !variable.Value.StartsWith("tcp://", StringComparison.Ordinal) && !UnknownVariables.IsServiceVariable(variable.Key))
         .Select(variable => variable.Key);
 
-    /// <summary>Returns the first of the variables that is set.</summary>
+    /// <summary>Tries the names in order and returns the first variable that is set, or null if none is set.</summary>
     public SourcedValue? Find(params ReadOnlySpan<string> names)
     {
         foreach (var name in names)
@@ -55,7 +60,10 @@ internal sealed class MinioVariables
         return null;
     }
 
-    /// <summary>Reads a value from the file named by <c>NAME_FILE</c>, or else from <c>NAME</c>.</summary>
+    /// <summary>
+    /// Reads a secret from the file that the variable <c>NAME_FILE</c> names. If that variable is not set, returns the variable
+    /// <c>NAME</c>.
+    /// </summary>
     /// <exception cref="ConfigurationException">The file cannot be read.</exception>
     public SourcedValue? FindSecret(string name)
     {
@@ -64,7 +72,7 @@ internal sealed class MinioVariables
             return Find(name);
         }
 
-        // A name that is not a file in the working directory refers to a Docker secret.
+        // A relative path is looked up in the working directory first. If no such file exists, the path names a Docker secret.
         var path = File.Exists(file.Value) || Path.IsPathRooted(file.Value) ? file.Value : Path.Join("/run/secrets", file.Value);
         return file with { Value = ReadFile(file.Origin, path).Trim() };
     }
@@ -87,7 +95,7 @@ internal sealed class MinioVariables
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            // The value is not shown, because it may be the secret itself instead of a path.
+            // Keep the path out of the message, because the operator may have set the variable to the secret itself by mistake.
             var reason = e is FileNotFoundException or DirectoryNotFoundException ? "the file does not exist" : "the file cannot be read";
             throw new ConfigurationException($"{variable}: must be the path of a readable file, but {reason}.");
         }

@@ -23,7 +23,7 @@ internal sealed class ServerCommand(CommandBuilder cli)
     };
     private readonly Option<string[]> _fileTransfer = new("--ftp", "--sftp") { Hidden = true };
 
-    /// <summary>Removes the program name from <c>minio server …</c>. MinIO's container image accepts its command with or without that name.</summary>
+    /// <summary>Turns <c>minio server …</c> into <c>server …</c>. MinIO's container image accepts both forms.</summary>
     public static string[] TrimProgramName(string[] arguments) => arguments is ["minio", "server", ..] ? arguments[1..] : arguments;
 
     public Command Create()
@@ -45,7 +45,7 @@ internal sealed class ServerCommand(CommandBuilder cli)
         return command;
     }
 
-    /// <summary>Translates the command line into the arguments of <c>serve</c>.</summary>
+    /// <summary>Translates the <c>server</c> command line into arguments for the <c>serve</c> command.</summary>
     /// <exception cref="ConfigurationException">A flag is invalid or not supported.</exception>
     public ServeArguments Read(ParseResult parsed)
     {
@@ -89,7 +89,8 @@ internal sealed class ServerCommand(CommandBuilder cli)
 
     private Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken) => ServeCommand.RunAsync(Read(parsed), cli.Output, cli.Errors, cancellationToken);
 
-    // As in MinIO, a directory without a certificate means plain HTTP. In that case, set empty paths to override the default certificate directory.
+    // As in MinIO, the server uses plain HTTP if the directory has no certificate. In that case, set the TLS paths to empty strings, so
+    // that the server does not fall back to a certificate in ~/.minio/certs.
     private void AddCertificate(Dictionary<string, SourcedValue> flags, string directory)
     {
         var exists = File.Exists(Path.Join(directory, CertificateFile));

@@ -4,7 +4,10 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Operations;
 
-/// <summary>Runs long operations and converts exceptions to S3 errors. If the 200 status has already been sent, the error goes in the response body.</summary>
+/// <summary>
+/// Runs long operations, such as CopyObject, and converts their exceptions to S3 errors. If an operation is slow, the server sends status
+/// 200 before the operation finishes. A later error then goes in the body of that response.
+/// </summary>
 internal sealed partial class DeferredResponses(CorruptionReporter corruption, ILogger<DeferredResponses> logger)
 {
     /// <summary>Starts <paramref name="work"/>.</summary>
@@ -12,8 +15,8 @@ internal sealed partial class DeferredResponses(CorruptionReporter corruption, I
     /// <param name="bucket">The bucket of the object being read.</param>
     /// <param name="key">The key of the object being read.</param>
     /// <param name="reads">
-    /// The object data that garbage collection must keep while the work runs. To read any other data, the work must register with
-    /// <c>ReaderRegistry</c> itself.
+    /// The object data that the work reads. Garbage collection keeps this data while the work runs. If the work reads any other data, it
+    /// must protect that data through <c>ReaderRegistry</c>.
     /// </param>
     /// <param name="work">The long-running operation.</param>
     public S3Response Start(string requestId, string bucket, string key, HeldContent reads, Func<Task<S3Response>> work)

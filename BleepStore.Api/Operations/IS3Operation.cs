@@ -7,7 +7,10 @@ namespace BleepStore.Api.Operations;
 /// <summary>Handles an authenticated, authorized S3 request. A single instance serves all requests concurrently.</summary>
 internal interface IS3Handler
 {
-    /// <summary>Returns the response, including expected errors. Only parsers and body readers throw <see cref="Wire.Protocol.S3Exception"/>.</summary>
+    /// <summary>
+    /// Returns the response, which may be an S3 error. Code that parses or validates the request, or reads its body, can also report an
+    /// error by throwing <see cref="Wire.Protocol.S3Exception"/>.
+    /// </summary>
     ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken);
 }
 

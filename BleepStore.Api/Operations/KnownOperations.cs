@@ -11,15 +11,15 @@ namespace BleepStore.Api.Operations;
 internal sealed record KnownOperation(string Name, string Method, S3Resource Resource, params ImmutableArray<string> Query);
 
 /// <summary>
-/// Unimplemented operations on general purpose buckets. They return 501 and appear in the support table in docs/operations.md. See
-/// https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
+/// The operations on general purpose buckets that BleepStore does not implement. They return 501 and appear in the support table in
+/// docs/operations.md. See https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
 /// </summary>
 internal static class KnownOperations
 {
     private const S3Resource Bucket = S3Resource.Bucket;
     private const S3Resource Object = S3Resource.Object;
 
-    /// <summary>The operations, in support table order.</summary>
+    /// <summary>The operations, in the order in which the support table lists them.</summary>
     public static readonly ImmutableArray<KnownOperation> All =
     [
         new("PutBucketReplication", "PUT", Bucket, "replication"),
@@ -59,8 +59,8 @@ internal static class KnownOperations
     ];
 
     /// <summary>
-    /// Checks whether a known operation uses this method without a subresource. If so, such a request is reported as unimplemented rather
-    /// than invalid.
+    /// Checks whether <see cref="All"/> has an operation with this method and resource type and with no subresource (a query parameter such
+    /// as <c>?restore</c>). If so, the router responds with NotImplemented instead of MethodNotAllowed.
     /// </summary>
     public static bool IsWithoutSubresource(string method, S3Resource resource)
         => All.Any(operation => operation.Query.IsEmpty && operation.Method == method && operation.Resource == resource);

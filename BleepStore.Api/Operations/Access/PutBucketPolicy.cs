@@ -69,7 +69,8 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
         return await configurations.SetAsync(request, BucketAccess.PolicyName, storedPolicy, cancellationToken) is { } failed ? failed : S3Response.NoContent();
     }
 
-    // Checks whether the new policy would stop the caller from replacing that policy later. The account root can never be locked out.
+    // Checks whether the new policy denies s3:PutBucketPolicy to the caller, who could then not change the policy again. The account root
+    // can never be locked out.
     private static bool LocksOutCaller(S3Request request, PolicyDocument policy)
     {
         if (request.Caller is Caller.Account { HasFullAccountAccess: true } || string.Equals(request.Header(ConfirmHeader), "true", StringComparison.OrdinalIgnoreCase))

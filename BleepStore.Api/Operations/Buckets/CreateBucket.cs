@@ -96,7 +96,10 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         return OutcomeErrors.Map(outcome, request) is { } error ? error : Created(name);
     }
 
-    /// <summary>Resets the existing bucket's ACL to the requested ACL, as AWS documents. Other settings are unchanged.</summary>
+    /// <summary>
+    /// Handles CreateBucket for a bucket that the caller already owns. Replaces the bucket's ACL with the requested ACL, as AWS documents,
+    /// and leaves the other settings unchanged.
+    /// </summary>
     private async ValueTask<S3Response> RecreateAsync(S3Request request, BucketRecord bucket, bool hasRequestedAcl, CancellationToken cancellationToken)
     {
         if (await metadata.FindBucketAsync(bucket.Name, cancellationToken) is { } existing && existing.OwnerId == bucket.OwnerId)

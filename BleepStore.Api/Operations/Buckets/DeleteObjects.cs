@@ -89,7 +89,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
             else if (entry.VersionId is { } versionId && !ObjectVersions.IsWellFormed(request.Bucket, versionId)
                 && await metadata.FindVersionAsync(request.Bucket.BucketId, entry.Key, versionId, cancellationToken) is null)
             {
-                // A malformed version ID is NoSuchVersion here, whereas the single-object DeleteObject returns InvalidArgument.
+                // DeleteObjects reports a malformed version ID as NoSuchVersion. The single-object DeleteObject reports InvalidArgument.
                 entry.Error = S3Errors.NoSuchVersion;
             }
             else

@@ -4,12 +4,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Buckets;
 
-/// <summary>Adds elements to the entries of an object listing. No implementation is registered by default.</summary>
+/// <summary>
+/// Adds XML elements to the entries of an object listing. An implementation is registered only in MinIO compatibility mode.
+/// </summary>
 internal interface IListingExtension
 {
     /// <summary>
-    /// Returns a callback that writes the additional elements for any one of <paramref name="records"/>. Returns null if there is nothing
-    /// to add.
+    /// Returns a callback that writes the additional elements for one entry. Call it for each of <paramref name="records"/>. Returns null
+    /// if there is nothing to add.
     /// </summary>
     ValueTask<Action<S3XmlWriter, ObjectRecord>?> PrepareAsync(S3Request request, IEnumerable<ObjectRecord> records, CancellationToken cancellationToken);
 }

@@ -8,8 +8,8 @@ namespace BleepStore.Api.Operations.Buckets;
 /// <summary>ListObjects: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjects.html</summary>
 internal sealed class ListObjects(IMetadataStore metadata, ListingLimiter limiter) : IS3Operation
 {
-    // As in S3, a request with any list-type other than 2 is a V1 request. Reject these V2 parameters in a V1 request. If they were
-    // ignored, the client would receive the first page forever.
+    // The parameters that only ListObjectsV2 supports. ListObjects (V1) rejects them, because ignoring them would give the client the first
+    // page forever. As in S3, a request is a V1 request unless it has list-type=2.
     private static readonly (string Parameter, string Name)[] V2Parameters = [("continuation-token", "continuation-token"), ("start-after", "startAfter")];
 
     public static S3OperationDefinition Definition { get; } = new("ListObjects", "GET", S3Resource.Bucket)

@@ -3,13 +3,13 @@ using BleepStore.Api.Requests;
 namespace BleepStore.Api.Operations.Buckets;
 
 /// <summary>
-/// Limits how many listing pages are built concurrently, and shares that capacity fairly among tenants (see <see cref="Tenant"/>). Building
-/// a page is CPU-bound and holds up to 1,000 records. More concurrency would not improve throughput. It would only keep those records alive
-/// long enough for the GC to promote them to Gen2. Thread-safe.
+/// Limits how many pages of list results are built concurrently, and shares that capacity fairly among tenants. A <see cref="Tenant"/> is
+/// either one account or the anonymous users of that account's buckets. Building a page is CPU-bound, so more concurrency would not improve
+/// throughput. It would only keep each page's records (up to 1,000) in memory long enough for the GC to promote them to Gen2. Thread-safe.
 /// </summary>
 /// <param name="slots">
-/// The number of concurrent listings that all tenants share. Tenants that have no running listing may exceed this limit by up to 50% in
-/// total.
+/// The limit on concurrent listings across all tenants. When the limit is reached, a tenant with no running listing can still start one, as
+/// long as the total stays within 150% of the limit.
 /// </param>
 internal sealed class ListingLimiter(int slots)
 {
@@ -25,7 +25,10 @@ internal sealed class ListingLimiter(int slots)
 
     public int WaitingRequests { get; private set; }
 
-    /// <summary>Acquires a lease. Dispose it after serializing the response and before sending it, so that slow clients do not block listings.</summary>
+    /// <summary>
+    /// Waits for a free slot and returns a lease on it. Dispose the lease after serializing the response but before sending the response,
+    /// so that a slow client does not hold the slot.
+    /// </summary>
     public ValueTask<Lease> AcquireAsync(Tenant tenant, CancellationToken cancellationToken)
     {
         LinkedListNode<TaskCompletionSource> node;
@@ -56,8 +59,8 @@ internal sealed class ListingLimiter(int slots)
         await node.Value.Task.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
-            // The lease may have been granted just after the cancellation. Granting removes the waiter from the
-            // queue, so a waiter that is no longer queued has a lease.
+            // Release may have granted this request a slot just after the request was canceled. Release dequeues every request that it
+            // grants a slot to, so a request that is not in the queue holds a slot.
             if (node.List is null)
             {
                 return new Lease(this, tenant);
@@ -92,7 +95,7 @@ internal sealed class ListingLimiter(int slots)
                 _running.Remove(tenant);
             }
 
-            // Serve the tenant with the fewest running listings, so that slow listings cannot occupy more than their tenant's share.
+            // Serve the tenant with the fewest running listings first, so that a tenant with slow listings cannot take more than its share.
             while (_turns.Count > 0 && _turns.MinBy(waiting => _running.GetValueOrDefault(waiting)) is var next && TryStart(next))
             {
                 _turns.Remove(next);

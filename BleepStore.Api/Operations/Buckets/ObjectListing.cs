@@ -10,7 +10,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.Buckets;
 
-/// <summary>Parses the parameters and writes the XML shared by bucket listings.</summary>
+/// <summary>Parses the query parameters and writes the XML elements that the S3 list operations have in common.</summary>
 internal sealed class ObjectListing
 {
     private readonly string? _encoding;
@@ -67,8 +67,8 @@ internal sealed class ObjectListing
                 : throw new S3Exception(S3Errors.Argument(parameter, text, $"Provided {parameter} not an integer or within integer range"));
     }
 
-    // The error for a negative page size. As in S3, ListObjectVersions has its own message. The other listings report the parsed number
-    // instead of the raw text.
+    // Creates the error for a negative page size. As in S3, ListObjectVersions uses a different message from the other list operations.
+    // Those operations report the parsed number, not the text that the client sent: "-1" for "-01".
     private static S3Error Negative(S3Query query, string parameter, int limit)
     {
         if (query.Contains("versions"))

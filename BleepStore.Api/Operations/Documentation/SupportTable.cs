@@ -5,12 +5,12 @@ using BleepStore.Api.Requests;
 namespace BleepStore.Api.Operations.Documentation;
 
 /// <summary>
-/// Generates the table of supported operations (docs/operations.md) from the operation definitions so that it always matches the
-/// implementation.
+/// Generates the table of supported operations in docs/operations.md. The table is built from the operation definitions, so it always
+/// matches the implementation.
 /// </summary>
 internal static class SupportTable
 {
-    /// <summary>Renders a Markdown table of implemented operations, followed by those that return 501.</summary>
+    /// <summary>Renders a Markdown table that lists the implemented operations first and then the operations that return 501.</summary>
     /// <param name="operations">The implemented operations.</param>
     /// <param name="known">Other operations documented by AWS.</param>
     /// <param name="tests">Returns the Tests column for an operation name.</param>

@@ -30,7 +30,9 @@ internal static class CopyResult
         writer.End();
     }
 
-    /// <summary>Writes a CopyPartResult with the checksum selected for the upload. Parts have no checksum type.</summary>
+    /// <summary>
+    /// Writes a CopyPartResult. It includes the part's checksum, if any, but no ChecksumType, which applies only to whole objects.
+    /// </summary>
     public static void WritePart(S3XmlWriter writer, PartRecord part, DateTimeOffset lastModified)
     {
         Start(writer, "CopyPartResult", part.ETag, lastModified);

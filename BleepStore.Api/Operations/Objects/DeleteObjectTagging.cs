@@ -22,8 +22,9 @@ internal sealed class DeleteObjectTagging(IMetadataStore metadata, TimeProvider 
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        // If the object is missing, authorization has checked only the list permission. Return now. Otherwise, another request could create
-        // the object first, and a caller with only the list permission would change its tags.
+        // If the object is missing, authorization has checked only that the caller may list the bucket, so return now. If this request
+        // continued, another request could create the object in the meantime. The caller would then delete that object's tags without
+        // permission.
         if (request.Object is not { } record)
         {
             return ObjectVersions.Missing(request, rejectDeleteMarker: true);

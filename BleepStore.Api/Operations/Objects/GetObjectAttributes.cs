@@ -102,7 +102,8 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
             writer.Start("Part");
             writer.Element("PartNumber", part.PartNumber);
             writer.Element("Size", part.Size);
-            // If the upload specified no algorithm, a part's checksum may use a different algorithm from the object's.
+            // Write a part's checksum only if it uses the same algorithm as the object's checksum. The two can differ if
+            // CreateMultipartUpload specified no algorithm.
             if (part.Checksum is { } checksum && checksum.Algorithm == record.Checksum?.Algorithm)
             {
                 writer.Element("Checksum" + Name(checksum), Convert.ToBase64String(checksum.Value.Span));

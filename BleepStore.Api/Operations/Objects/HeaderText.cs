@@ -5,8 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>
-/// Prevents header injection by validating request text that will appear in response headers. Line breaks can bypass the HTTP parser when
-/// they are percent-encoded in a presigned URL.
+/// Prevents header injection by validating request text that will appear in response headers. The HTTP parser alone is not enough, because
+/// it lets through line breaks that are percent-encoded in a presigned URL.
 /// </summary>
 internal static class HeaderText
 {

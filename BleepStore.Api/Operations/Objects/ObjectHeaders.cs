@@ -16,7 +16,7 @@ internal static class ObjectHeaders
 {
     private const string MetadataPrefix = "x-amz-meta-";
 
-    /// <summary>Headers stored with the object, for the OpenAPI document.</summary>
+    /// <summary>The request headers that set the properties of a new object. The OpenAPI document lists them.</summary>
     public static readonly ImmutableArray<string> Stored =
     [
         "Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Cache-Control", "Expires", "x-amz-acl", "x-amz-grant-read",
@@ -31,7 +31,10 @@ internal static class ObjectHeaders
         .. ChecksumAlgorithms.HeaderNames,
     ];
 
-    /// <summary>Storage classes with immediate access. Archive classes are excluded because RestoreObject is not supported.</summary>
+    /// <summary>
+    /// The accepted storage classes, all of which can be read immediately. Archive classes are excluded because RestoreObject is not
+    /// supported.
+    /// </summary>
     public static readonly ImmutableArray<string> StorageClasses =
         ["STANDARD", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"];
 
@@ -65,7 +68,7 @@ internal static class ObjectHeaders
         HeaderText.Read(request, "Cache-Control"),
         HeaderText.Read(request, "Expires"));
 
-    /// <summary>User metadata by lower-case name.</summary>
+    /// <summary>Reads the <c>x-amz-meta-*</c> headers. The returned names are lowercase and do not include the prefix.</summary>
     /// <exception cref="S3Exception">MetadataTooLarge, or InvalidArgument for an invalid header name.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> ReadUserMetadata(S3Request request)
     {
@@ -145,7 +148,9 @@ internal static class ObjectHeaders
     public static string Format(ChecksumRecord checksum, int partCount)
         => MultipartChecksum.Format(checksum.Value.Span, (ChecksumType)checksum.Type, partCount);
 
-    /// <summary>Removes <c>aws-chunked</c>, which describes the transfer rather than the content.</summary>
+    /// <summary>
+    /// Removes <c>aws-chunked</c> from a Content-Encoding value. It describes how the request body was sent, not the object itself.
+    /// </summary>
     private static string? WithoutAwsChunked(string? encoding)
     {
         if (encoding is null || !encoding.Contains("aws-chunked", StringComparison.OrdinalIgnoreCase))

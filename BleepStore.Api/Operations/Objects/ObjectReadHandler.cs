@@ -103,7 +103,7 @@ internal sealed class ObjectReadHandler(
             return response;
         }
 
-        // The tag count requires permission to read tags.
+        // Add x-amz-tagging-count only if the caller has permission to read the object's tags.
         return !record.Tags.IsEmpty && await authorizer.IsAllowedOnObjectAsync(request, GetObjectTagging.GetRequirement(request.Incoming), cancellationToken)
             ? response.WithLock(locked).With("x-amz-tagging-count", record.Tags.Length.ToString(CultureInfo.InvariantCulture))
             : response.WithLock(locked);
@@ -143,7 +143,8 @@ internal sealed class ObjectReadHandler(
                 .With("PartNumberRequested", number.ToString(CultureInfo.InvariantCulture));
         }
 
-        // Return the part's checksum only if the object checksum is composite. A full-object checksum cannot validate one of several parts.
+        // Return the part's checksum only if the object's checksum is composite (computed from the part checksums). A full-object checksum
+        // is omitted if the object has several parts, because it cannot validate a single part.
         var isComposite = record.Checksum?.Type == (int)ChecksumType.Composite;
         var part = isComposite && record.UploadId is { } uploadId && ObjectHeaders.WantsChecksum(request)
             ? await parts.FindAsync(uploadId, number, cancellationToken)

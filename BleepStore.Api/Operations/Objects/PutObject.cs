@@ -62,8 +62,8 @@ internal sealed class PutObject(
         using var body = request.OpenBody(LimitUnknownLength(requirements, remaining, request) with { RequiresChecksum = LockHeaders.ArePresent(request) });
         if (condition != Commands.WriteCondition.None)
         {
-            // The write queue can acknowledge a write before committing it. Wait for those commits, because the condition may depend on
-            // such a write.
+            // The write queue can acknowledge a write before committing it. Wait until the queued writes are committed, because they may
+            // change the result of this request's If-Match or If-None-Match condition.
             await writes.WaitForPendingAsync(cancellationToken);
         }
 
@@ -109,7 +109,8 @@ internal sealed class PutObject(
                 .WithExpiration(request.Bucket, record, outcome.LastModified);
     }
 
-    // A form upload declares no length, so its quota cannot be checked in advance. Limit the body to the remaining quota instead.
+    // A form upload (PostObject) does not declare the file's size, so the bucket's quota cannot be checked in advance. Limit the body to
+    // the remaining quota instead.
     private static BodyRequirements LimitUnknownLength(BodyRequirements requirements, Commands.RemainingQuota remaining, S3Request request)
         => requirements.LengthOptional && remaining.Bytes < requirements.MaxLengthBytes
             ? requirements with { MaxLengthBytes = remaining.Bytes, TooLarge = S3Errors.QuotaExceeded.With("BucketName", request.Bucket.Name) }
