@@ -8,7 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Server.Accounts;
 
 /// <summary>
-/// Checks the <c>auth</c> settings against the stored credentials before startup writes those settings to the store. This check is read-only.
+/// Checks the <c>auth</c> settings against the stored credentials, without changing anything. Startup runs this check before it writes the
+/// settings to the metadata store.
 /// </summary>
 internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options)
 {
@@ -54,8 +55,8 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
             return Encoding.UTF8.GetString(secret) != options.Auth.SecretKey;
         }
 
-        // Startup disables users that are no longer in auth.users. In a shared database, a server without auth settings would therefore disable the
-        // users that other servers configured.
+        // Startup disables every configured user that auth.users no longer lists. If several servers share the database, a server with an
+        // empty auth.users would disable the users that the other servers configured.
         return metadata.IsShared && options.Auth.Users.IsEmpty && credential is { Active: true, Origin: CredentialOrigin.Configuration };
     }
 

@@ -8,7 +8,8 @@ namespace BleepStore.Api.Server.Accounts;
 /// <summary>Moves a bucket to another account. The previous owner's object versions and multipart uploads in that bucket move too.</summary>
 internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry readers, TimeProvider time)
 {
-    // Metadata commands are sent concurrently so that they are committed together. This limit leaves room in the command queue for client requests.
+    // The number of metadata commands to send concurrently, so that the store can commit them together. The limit keeps these commands from
+    // filling the command queue, which client requests also use.
     private const int BatchSize = 64;
 
     private readonly StoreScanner _scanner = new(metadata, readers);
@@ -23,7 +24,7 @@ internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry
         await ReassignContentsAsync(bucket.BucketId, change, cancellationToken);
         await metadata.ExecuteAsync(new ReassignBucket(bucket.Name, bucket.BucketId, change) { Time = time.GetUtcNow() }, cancellationToken);
 
-        // Run a second pass, because the previous owner could still write during the first one.
+        // Reassign the contents again, because the previous owner may have written more objects during the first pass.
         await ReassignContentsAsync(bucket.BucketId, change, cancellationToken);
     }
 

@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Server.Accounts;
 
 /// <summary>
-/// Logs a warning after startup for each account that owns buckets but has no active account key (an access key of the account itself, not of one of
-/// its users).
+/// Logs a warning after startup for each account that owns buckets but has no active access key of its own. The access keys of the
+/// account's users do not count.
 /// </summary>
 internal sealed partial class InaccessibleBucketWarning(IMetadataStore metadata, ReaderRegistry readers, ILogger<InaccessibleBucketWarning> logger) : BackgroundService
 {

@@ -26,8 +26,9 @@ internal sealed record RootAccount(string Id)
             return new RootAccount(await FindImportedAccountAsync(metadata, accessKey, cancellationToken) ?? accessKey);
         }
 
-        // Earlier releases created an account for each root access key. If an old access key is configured again, switch back to its account, but
-        // only if that account owns buckets and the current root account owns none.
+        // Earlier releases created an account for each root access key, so an old access key may have an account of its own. If such a key
+        // is configured again, its account becomes the root account again. This happens only if the old account owns buckets and the
+        // current root account owns none.
         var isRestored = configured is { Active: false, IsAccountRoot: true, Origin: CredentialOrigin.Configuration }
             && !await OwnsBucketsAsync(current.AccountId)
             && await OwnsBucketsAsync(accessKey);
@@ -36,8 +37,8 @@ internal sealed record RootAccount(string Id)
         async Task<bool> OwnsBucketsAsync(string accountId) => !(await metadata.ListBucketsAsync(accountId, "", after: null, limit: 1, cancellationToken)).IsEmpty;
     }
 
-    // Finds the imported account that lists this access key. Importing a metadata export without secrets creates no credentials, but each
-    // account still lists its access keys.
+    // Finds the imported account that lists this access key. If a metadata export was made without secrets, the import creates no
+    // credentials. Each imported account still lists its access key IDs.
     private static async Task<string?> FindImportedAccountAsync(IMetadataStore metadata, string accessKey, CancellationToken cancellationToken)
     {
         for (string? after = null; ;)

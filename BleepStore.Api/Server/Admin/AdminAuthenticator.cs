@@ -9,8 +9,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Server.Admin;
 
 /// <summary>
-/// Accepts a request that has the admin bearer token, or whose SigV4 Authorization header was signed with the root credentials. Failures do not
-/// reveal a reason.
+/// Authenticates admin API requests. A request must either carry the admin bearer token or have a SigV4 Authorization header signed with
+/// the root credentials. The client is not told why authentication failed.
 /// </summary>
 internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, BleepStoreOptions options)
 {
@@ -20,7 +20,10 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
     // Comparing hashes keeps the comparison constant-time for any token length.
     private readonly byte[]? _tokenHash = options.Server.AdminToken is { } token ? SHA256.HashData(Encoding.UTF8.GetBytes(token)) : null;
 
-    /// <summary>Returns how the request body must be verified, or null if the caller is not an administrator.</summary>
+    /// <summary>
+    /// Authenticates a request. Returns null if the caller is not an administrator. Otherwise, returns the payload mode, which says how to
+    /// verify the body against the signature.
+    /// </summary>
     /// <param name="record">Receives the caller, or the reason that authentication failed.</param>
     /// <exception cref="AdminException">A header required for signing is missing.</exception>
     public async ValueTask<PayloadMode?> AuthenticateAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
@@ -48,7 +51,8 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 
     private async ValueTask<PayloadMode?> VerifyAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
     {
-        // Older curl versions omit this header. Naming the missing header reveals nothing about the credentials.
+        // Older curl versions omit x-amz-content-sha256. The error can safely name this header, because that reveals nothing about the
+        // credentials.
         if (!request.Headers.ContainsKey(PayloadDeclaration.HeaderName))
         {
             throw new AdminException(AdminResponse.BadRequest($"Missing required header for this request: {PayloadDeclaration.HeaderName}"));

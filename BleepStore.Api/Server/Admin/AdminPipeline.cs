@@ -181,7 +181,8 @@ internal sealed partial class AdminPipeline(
         [LoggerMessage(1401, LogLevel.Error, "Admin request {RequestId} failed with {Code}")]
         public static partial void Failed(ILogger logger, string requestId, string code, Exception exception);
 
-        // The audit log has more detail, but existing alerts may match these two event IDs.
+        // Events 1402 and 1403 repeat what the audit log records in more detail. Keep them, because operators may have alerts on these
+        // event IDs.
         [LoggerMessage(1402, LogLevel.Information, "Admin request {RequestId} by {Caller}: {Method} {Path} returned {Status}")]
         public static partial void Changed(ILogger logger, string requestId, string caller, string method, string path, int status);
 

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Server.Admin;
 
 /// <summary>An authenticated admin API request.</summary>
 /// <param name="incoming">The parsed request.</param>
-/// <param name="payload">How the body must be verified.</param>
+/// <param name="payload">Says how to verify the body against the request signature.</param>
 /// <param name="argument">The route parameter, or null if the route has none.</param>
 /// <param name="audit">The request's audit record.</param>
 internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload, string? argument, AuditRecord audit)
@@ -19,7 +19,7 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     /// <summary>The decoded route parameter.</summary>
     public string Argument { get; } = argument ?? "";
 
-    /// <summary>The request's audit record, to which a handler can add results such as the ID of a new access key.</summary>
+    /// <summary>The request's audit record. A handler can add results to it, such as the ID of a new access key.</summary>
     public AuditRecord Audit { get; } = audit;
 
     /// <summary>A query parameter, null when absent.</summary>

@@ -17,10 +17,10 @@ internal sealed record AdminResponse(int Status, object? Body)
         MaxDepth = 16,
     };
 
-    /// <summary>Value of the Allow header of a 405.</summary>
+    /// <summary>The value of the <c>Allow</c> header in a 405 response.</summary>
     public string? Allow { get; init; }
 
-    /// <summary>Documents to stream as JSON Lines until the client disconnects, or null for a regular response.</summary>
+    /// <summary>The JSON documents of a streaming response, which are written one per line. Null for a regular response.</summary>
     public Func<CancellationToken, IAsyncEnumerable<ReadOnlyMemory<byte>>>? Documents { get; init; }
 
     public static readonly AdminResponse NoContent = new(StatusCodes.Status204NoContent, Body: null);

@@ -7,10 +7,10 @@ internal delegate ValueTask<AdminResponse> AdminHandler(AdminRequest request, Ca
 /// <param name="Path">The path template, where <c>{}</c> matches one path segment.</param>
 internal sealed record AdminRoute(string Method, string Path, AdminHandler Handler)
 {
-    /// <summary>The name in traces and audit records.</summary>
+    /// <summary>The route's name in traces and audit records.</summary>
     public string Name { get; } = $"{Method} {Path}";
 
-    /// <summary>True if requests are written to the audit log, which applies to every method except GET and HEAD.</summary>
+    /// <summary>True if requests to this route are written to the audit log. All routes except GET and HEAD routes are audited.</summary>
     public bool IsAudited => Method is not ("GET" or "HEAD");
 
     /// <summary>Matches a path against the template. <paramref name="argument"/> receives the route parameter, still percent-encoded.</summary>

@@ -13,7 +13,7 @@ internal sealed record BackupRequest : BackupTargetRequest
 
     public bool WithRootKey { get; init; }
 
-    /// <summary>The read rate limit per second, such as <c>50MiB</c>.</summary>
+    /// <summary>The maximum number of bytes to read per second, such as <c>50MiB</c>.</summary>
     public string? Rate { get; init; }
 }
 
@@ -63,7 +63,8 @@ internal sealed class BackupRoutes(BackupJobs jobs, BleepStoreOptions options, H
 
     private BackupView View()
     {
-        // Read the run's state before the snapshot name, so that a finished run is never reported without its snapshot.
+        // Read the run's state before the snapshot name. In the opposite order, the run could finish between the two reads, and the
+        // response would show a finished run with no snapshot.
         var run = IntegrityRoutes.View(jobs.Slot.Run);
         return new BackupView(jobs.Target, jobs.Snapshot, run);
     }

@@ -8,12 +8,15 @@ internal abstract record BackupTargetRequest
     /// <summary>An absolute folder path on the server, or <c>s3://bucket/prefix</c>.</summary>
     public required string Target { get; init; }
 
-    /// <summary>The S3 endpoint, or null to use the server's environment.</summary>
+    /// <summary>
+    /// The S3 endpoint of the target. If this and <see cref="AccessKey"/> are both null, the endpoint comes from the server's AWS
+    /// configuration.
+    /// </summary>
     public string? EndpointUrl { get; init; }
 
     public string? Region { get; init; }
 
-    /// <summary>The S3 access key, or null to use the server's environment.</summary>
+    /// <summary>The access key for an S3 target, or null to use the AWS credentials that the server is configured with.</summary>
     public string? AccessKey { get; init; }
 
     public string? SecretKey { get; init; }

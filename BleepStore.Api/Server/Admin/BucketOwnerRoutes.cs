@@ -37,7 +37,7 @@ internal sealed class BucketOwnerRoutes(IMetadataStore metadata, AccountDirector
         return AdminResponse.Ok(new ReassignResult(change.From, change.To, [.. names], body.DryRun));
     }
 
-    // Also accept an ID that only appears as a bucket owner, because an import can create buckets whose owner has no account record.
+    // If no account has this ID, accept the ID anyway if it owns a bucket. An import can create buckets whose owner has no account record.
     private async Task<string> GetAccountIdAsync(string account, CancellationToken cancellationToken)
         => await accounts.FindIdAsync(account, cancellationToken)
             ?? (await metadata.ListBucketsAsync(account, "", after: null, limit: 1, cancellationToken)).FirstOrDefault()?.OwnerId

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Access key routes under <c>/admin/credentials</c>. A secret is returned only when it is created.</summary>
+/// <summary>Access key routes under <c>/admin/credentials</c>. A secret key is returned only in the response that creates it.</summary>
 internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRoutes
 {
     private const int DefaultPageSize = 100;

@@ -9,8 +9,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Admin;
 
 /// <summary>
-/// Routes under <c>/admin/disks</c> that list and change the disks. Requests identify the disk in the body instead of the URL, because a
-/// disk's name can be a file path.
+/// Routes under <c>/admin/disks</c> that list and change the disks that store object data. A request names the disk in its body, not in the
+/// URL, because the name can be a directory path.
 /// </summary>
 internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, DiskReporter reporter) : IAdminRoutes
 {
@@ -50,8 +50,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     }
 
     /// <summary>
-    /// Returns the ID of another node on this host that has an offline disk at the given path, or null. Online disks need no such check,
-    /// because their lock files keep other nodes from using them.
+    /// Checks whether the path belongs to an offline disk of another node on this host. Returns the ID of that node, or null. An online
+    /// disk needs no such check, because its lock file keeps other nodes from using the directory.
     /// </summary>
     internal static string? FindOwnerOnThisHost(ClusterSettings cluster, PoolStatus status, string path)
         => cluster.Others.Where(peer => peer.Host == cluster.Self.Host).Select(peer => peer.Id).FirstOrDefault(node => status.Disks.Any(
@@ -63,8 +63,9 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         {
             return store.Pool is not null ? await handler(request, cancellationToken) : AdminResponse.Conflict(
                 $"This store has no disk pool: its object data is in {options.Storage.Location}. " + (options.Storage.Backend == StorageBackend.Local
-                    ? "To use several disks, list that directory and the new ones in storage.disks, and restart the server. See docs/disks.md."
-                    : "Several disks need storage.backend: local. Start a new store with 'bleepstore serve /mnt/d1 /mnt/d2 …' or storage.disks. See docs/disks.md."));
+                    ? "To use several disks, list that directory and the additional directories in storage.disks. Then restart the server. See docs/disks.md."
+                    : "A disk pool requires storage.backend: local. To create a new store with a disk pool, "
+                        + "run 'bleepstore serve /mnt/d1 /mnt/d2 …' or list the directories in storage.disks. See docs/disks.md."));
         }
         catch (PoolChangeException e)
         {
@@ -98,11 +99,12 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         await store.Disks!.RefreshAsync(cancellationToken);
         var disks = (await reporter.ReadAsync(cancellationToken)).Disks;
 
-        // The name may be the ID of a disk that was already replaced. Such a disk leaves the list once its shards have been rebuilt, so use
-        // the path of its replacement instead.
+        // The name may be the ID of a disk that was already replaced. That ID disappears from the disk list once the shards have been
+        // rebuilt. Use the path of the replacement disk as the name instead.
         name = store.Disks.Disks.FirstOrDefault(disk => DiskId.TryParse(name, out var id) && !id.IsNone && disk.Status.Replaces == id)?.Status.Path ?? name;
 
-        // Nodes often use the same paths. This request can change only a disk of this node, so a local path takes precedence.
+        // Several nodes often have disks with the same path. Prefer the disk on this node, because this request can replace only a local
+        // disk.
         var local = Array.FindAll(disks, disk => disk.Node == LocalNode && disk.Path == Path.TrimEndingDirectorySeparator(name));
         var old = Resolve(local.Length > 0 ? local : disks, name);
         if (old.Node != LocalNode)
@@ -120,16 +122,16 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         {
             return AdminResponse.Conflict(
                 $"{old.Path} is on the root file system, but the old disk was on a different file system. Mount the new drive first. "
-                + "To use the root file system, add another directory and drain the old disk.");
+                + "If you do want to use the root file system, add a different directory as a disk and drain the old disk.");
         }
 
         var added = await store.Disks!.ReplaceAsync(old.Path, cancellationToken);
         return AdminResponse.Ok(await FindAsync(added.Id.ToString(), cancellationToken));
     }
 
-    // Finds the new disk that an earlier replace command added at this path, so that an interrupted command can be repeated.
-    // If the rebuild onto the new disk has finished and another disk is offline, the request is probably not a repeat: the operator meant
-    // the offline disk and mistyped the path. The result is null in that case.
+    // Finds the new disk that an earlier replace command added at this path, so that an interrupted command can be repeated. Returns null
+    // if the rebuild onto the new disk has finished and another disk is offline. In that case, the request is probably not a repeat: the
+    // operator meant the offline disk and mistyped the path.
     private IDisk? FindReplacement(string path)
         => store.Disks!.Disks.FirstOrDefault(disk => disk.Status is { IsOnline: true, Replaces.IsNone: false } status && status.Path == path
             && (store.Pool!.Context.Layout.Map.Find(status.Replaces) is not null || store.Disks.Unusable.IsEmpty));

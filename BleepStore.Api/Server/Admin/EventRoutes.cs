@@ -9,7 +9,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Delivery status, replay, dead-letter and live stream routes under <c>/admin/events</c>.</summary>
+/// <summary>
+/// Routes under <c>/admin/events</c> that show the event delivery status, stream and replay events, and manage dead letters (events that
+/// could not be delivered).
+/// </summary>
 internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, EventIntents intents, IMetadataStore metadata, TimeProvider time) : IAdminRoutes
 {
     private const int PageSize = 100;
@@ -88,7 +91,9 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
             letters.Length == limit ? FormatPosition(letters[^1]) : null));
     }
 
-    /// <summary>Resends or deletes one dead letter (<c>letter=</c>) or all of them, and returns the count.</summary>
+    /// <summary>
+    /// Resends or deletes dead letters, and returns their number. The query selects one (<c>letter=ID</c>) or all (<c>all=true</c>).
+    /// </summary>
     private async ValueTask<AdminResponse> RemoveDeadLettersAsync(AdminRequest request, bool resend, CancellationToken cancellationToken)
     {
         var named = ParsePosition(request.Query("letter"));
@@ -107,8 +112,8 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
             hasMore = positions.Length == MaxPageSize;
         }
 
-        // Rewind delivery only after the loop. Otherwise, a resent event could fail again, return to the dead-letter list, and be resent again by
-        // this loop.
+        // Rewind makes event delivery pick up the resent events. Call it only after the loop. Otherwise, a resent event could fail, return
+        // to the dead-letter list, and be resent a second time by the loop.
         delivery.Rewind();
         return AdminResponse.Ok(new EventCountView(taken));
     }
@@ -126,7 +131,8 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
     /// <param name="Pending">The number of events awaiting delivery.</param>
     /// <param name="DeadLetters">The number of dead-lettered events.</param>
     /// <param name="OldestAt">The time of the oldest pending event.</param>
-    /// <param name="IsFull">True while a target's backlog is full and the server rejects writes that generate events for it.</param>
+    /// <param name="IsFull">True while the backlog of any target is full. The server then rejects writes that would generate events for
+    /// that target.</param>
     /// <param name="Targets">The delivery counts for each target. They reset when the server that delivers events restarts.</param>
     internal sealed record EventsView(long Pending, long DeadLetters, DateTimeOffset? OldestAt, bool IsFull, ImmutableArray<TargetView> Targets);
 

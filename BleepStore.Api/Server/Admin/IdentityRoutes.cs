@@ -61,7 +61,8 @@ internal sealed class IdentityRoutes(
         var body = await request.ReadJsonAsync<NewIdentity>(cancellationToken);
         if (!IamNames.IsName(body.Name, kind == IdentityKind.User ? IamLimits.MaxUserName : IamLimits.MaxName))
         {
-            return AdminResponse.BadRequest("name must be 1 to 64 letters, digits and the characters + = , . @ _ - (128 for a group).");
+            return AdminResponse.BadRequest(
+                "name must have 1 to 64 characters for a user, or 1 to 128 for a group. Use only letters, digits and + = , . @ _ -");
         }
 
         if (body.Path is { } path && !IamNames.IsPath(path))

@@ -60,7 +60,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
 
     /// <summary>The scrub status response.</summary>
     /// <param name="Scrub">The current or last run, or an idle state.</param>
-    /// <param name="ScrubbedUpTo">The blob after which an interrupted scrub resumes.</param>
+    /// <param name="ScrubbedUpTo">The ID of a blob (a stored piece of object data). An interrupted scrub resumes after this blob.</param>
     /// <param name="LastScrubbed">The time of the last completed scrub.</param>
     internal sealed record ScrubView(object Scrub, string? ScrubbedUpTo, DateTimeOffset? LastScrubbed);
 

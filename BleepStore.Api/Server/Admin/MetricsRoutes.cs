@@ -35,7 +35,7 @@ internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges
     /// <param name="Value">The value of the series; for a histogram, the sum of its measurements. Null if the value is not finite.</param>
     internal sealed record SeriesView(string Labels, double? Value)
     {
-        /// <summary>Upper bounds of a histogram.</summary>
+        /// <summary>The upper bounds of a histogram's buckets.</summary>
         public double[]? Bounds { get; init; }
 
         /// <summary>The count per histogram bucket. The last entry counts values above the highest bound.</summary>

@@ -68,7 +68,8 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
 
     private RestoreView View()
     {
-        // Read the run's state before its result, so that a finished run is never reported with a partial result.
+        // Read the run's state before its result. In the opposite order, the run could finish between the two reads, and the response would
+        // show a finished run with a partial result.
         var run = IntegrityRoutes.View(jobs.Slot.Run);
         return new RestoreView(jobs.Report?.Target, jobs.Report?.Snapshot, run, jobs.Report?.ToResult());
     }

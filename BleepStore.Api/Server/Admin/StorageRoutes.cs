@@ -10,8 +10,9 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Admin;
 
 /// <summary>
-/// Routes that show or change which metadata database owns the storage (<c>/admin/storage</c>), and that list or delete blobs that the metadata does
-/// not reference (<c>/admin/orphans</c>).
+/// Routes for storage ownership and orphans. <c>/admin/storage</c> shows or changes which metadata database owns the storage backend. Only
+/// the owner may delete blobs (stored object data). <c>/admin/orphans</c> lists or deletes orphans, which are blobs that the metadata does
+/// not reference.
 /// </summary>
 internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options, PoolObjectStorage? pool = null) : IAdminRoutes
 {
@@ -38,8 +39,8 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
 
     private async ValueTask<AdminResponse> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        // Check the storage first, because an unmounted disk also looks like an ownership mismatch. Claiming the empty mount point would invalidate
-        // the ownership token stored on the real disk.
+        // Check the storage's health first, because an unmounted disk looks like storage that this database does not own. A claim would
+        // then write a new ownership token to the empty mount point, and the token on the real disk would become invalid.
         await storage.CheckHealthAsync(cancellationToken);
         return await ownership.ClaimAsync(cancellationToken)
             ? AdminResponse.Ok(OwnershipView.Of(options, ownership))
@@ -56,7 +57,7 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
 
     private AdminResponse Scan(bool includeForeign, bool delete)
         => pool?.Status.Disks.FirstOrDefault(disk => disk.State is DiskState.Active or DiskState.Failed && !disk.Status.IsOnline) is { } offline
-            ? AdminResponse.Conflict($"Cannot search for orphans while disk {offline.Id} is offline. Bring it back, or replace or drain it.")
+            ? AdminResponse.Conflict($"Cannot search for orphans while disk {offline.Id} is offline. Bring the disk back online, replace it, or drain it.")
             : AdminResponse.Lines(token => ScanAsync(includeForeign, delete, token));
 
     // The summary is the last line. If it is missing, the client knows that the scan was interrupted.

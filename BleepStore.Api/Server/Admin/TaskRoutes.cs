@@ -3,7 +3,7 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Api.Server.Admin;
 
-/// <summary>Reports the outcome of an asynchronous write at <c>/admin/tasks/{id}</c>.</summary>
+/// <summary>Handles <c>GET /admin/tasks/{id}</c>, which reports the outcome of an asynchronous write.</summary>
 internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/tasks/{}", ShowAsync)];
