@@ -14,8 +14,9 @@ using BleepStore.Metadata.Sqlite;
 namespace BleepStore.Api.Server.Clustering;
 
 /// <summary>
-/// Converts a standalone store into a one-node cluster by copying its metadata rows to the cluster. The object data stays in place.
-/// A conversion that is interrupted before the old database is renamed restarts from the beginning.
+/// Converts a standalone store into a one-node cluster by copying its metadata rows to the cluster. The object data stays in place. The
+/// last step renames the standalone database. If the conversion is interrupted before that step, the next startup repeats it from the
+/// beginning.
 /// </summary>
 internal sealed class ClusterConversion : IAsyncDisposable
 {
@@ -36,7 +37,8 @@ internal sealed class ClusterConversion : IAsyncDisposable
     public string StoreId => _store.StoreId;
 
     /// <summary>Starts the conversion. Call before the node joins the cluster. Returns null if there is no standalone store to convert.</summary>
-    /// <exception cref="StartException">The cluster has other peers, or the database belongs to another store.</exception>
+    /// <exception cref="StartException">The configuration lists other nodes, or the standalone database and the cluster metadata belong to
+    /// different stores.</exception>
     public static async Task<ClusterConversion?> BeginAsync(ClusterSettings cluster, MetadataOptions options, bool isGateway)
     {
         var (database, markerPath) = (Path.GetFullPath(options.SqlitePath), MarkerPathOf(cluster));
@@ -52,7 +54,8 @@ internal sealed class ClusterConversion : IAsyncDisposable
 
         if ((Directory.Exists(EtcdDirectoryOf(cluster)) || !ClusterNode.IsNew(cluster)) && !File.Exists(markerPath))
         {
-            // The cluster already has its own metadata, so this standalone database is left over and must not be converted.
+            // The cluster already has its own metadata, and there is no marker file (see MarkDatabaseAsCurrent). The standalone database is
+            // therefore a leftover and must not be converted.
             return null;
         }
 
@@ -76,7 +79,8 @@ internal sealed class ClusterConversion : IAsyncDisposable
                 + "To join a cluster without this store, move the database elsewhere.");
         }
 
-        // Open the database before deleting any cluster metadata. If the database is unusable, the cluster directory may contain the only copy.
+        // Open the standalone database before deleting any cluster metadata. If the database is unusable, the cluster directory may hold
+        // the only copy of the metadata.
         var conversion = new ClusterConversion(database, markerPath);
         try
         {
@@ -142,7 +146,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
             Directory.Delete(directory, recursive: true);
         }
 
-        // Clear the saved peer list. A node that knows peers tries to join them instead of creating a cluster.
+        // Clear the saved peer list. Otherwise, the node would try to join those peers instead of creating a new cluster.
         PeerRegistry.Save(cluster, []);
     }
 

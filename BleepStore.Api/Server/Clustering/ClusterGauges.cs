@@ -6,7 +6,10 @@ using BleepStore.Cluster.Disks;
 
 namespace BleepStore.Api.Server.Clustering;
 
-/// <summary>Publishes this node's view of the cluster and the state of its replicas. A metric whose value is unknown is omitted.</summary>
+/// <summary>
+/// Publishes metrics about the cluster as this node sees it, and about this node's shards (its pieces of the object data). A metric whose
+/// value is unknown is omitted.
+/// </summary>
 internal sealed class ClusterGauges
 {
     private readonly Meter _meter;
@@ -26,11 +29,11 @@ internal sealed class ClusterGauges
             return;
         }
 
-        AddFlag("bleepstore_cluster_repairing", "1 while this node is looking for absent shards, or has missing or corrupt ones.", () => replicas.Describe().IsRepairing);
+        AddFlag("bleepstore_cluster_repairing", "1 while this node checks its disks for missing shards, or has shards that await repair.", () => replicas.Describe().IsRepairing);
         Add("bleepstore_cluster_missing_replicas", "Under-replicated blobs whose missing shard could be placed on this node.", () => replicas.Describe().Missing);
         Add("bleepstore_cluster_corrupt_replicas", "Corrupt or absent shards on this node that await repair.", () => replicas.Describe().Corrupt);
         Add("bleepstore_cluster_lost_blobs", "Blobs that have too few intact shards to be restored.", () => replicas.Describe().Lost);
-        Add("bleepstore_cluster_scrub_age_seconds", "Time since this node's last complete scrub, or its first startup.", () => (long)checks.Progress.Age.TotalSeconds);
+        Add("bleepstore_cluster_scrub_age_seconds", "Time since this node's last complete scrub. If no scrub has completed, time since the node first started.", () => (long)checks.Progress.Age.TotalSeconds);
         _meter.CreateObservableCounter<long>(
             "bleepstore_cluster_repaired_replicas_total",
             () => [Repairs("missing", replicas.Repairs.Added), Repairs("corrupt", replicas.Repairs.Replaced)],

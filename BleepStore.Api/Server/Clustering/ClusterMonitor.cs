@@ -11,10 +11,10 @@ internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time
     private readonly Lock _lock = new();
     private volatile ClusterStatus? _latest;
 
-    /// <summary>The most recent status, or null before the first poll.</summary>
+    /// <summary>The most recent status. Null before the first poll and after a failed poll.</summary>
     public ClusterStatus? Latest => _latest;
 
-    /// <summary>Queries every node.</summary>
+    /// <summary>Queries every node for its status, and stores the result in <see cref="Latest"/>.</summary>
     public async Task<ClusterStatus> RefreshAsync(CancellationToken cancellationToken)
     {
         var status = await node.GetStatusAsync(cancellationToken);

@@ -10,17 +10,18 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Api.Server.Clustering;
 
-/// <summary>The steps shared by the conversions to and from a cluster.</summary>
+/// <summary>The steps that both conversions use: from a standalone store to a cluster, and from a cluster to a standalone store.</summary>
 internal static class MetadataCopy
 {
     /// <summary>
-    /// Copies all metadata into an empty store and re-encrypts the secrets. No server may be using the source. The copy includes the boot
-    /// records (one per server start), which are needed to find orphaned blobs.
+    /// Copies all metadata into an empty store, and re-encrypts the secrets with <paramref name="targetKey"/>. The source must not be in
+    /// use by a server. The copy includes the boot records (one per server start), which the search for unreferenced object data needs.
     /// </summary>
     public static async Task CopyAsync(
         IMetadataStore source, RootKey sourceKey, IMetadataStore target, RootKey targetKey, TimeProvider time, CancellationToken cancellationToken)
     {
-        // Apply queued writes first. They have been acknowledged to clients, but a snapshot would not contain them.
+        // Apply the queued asynchronous writes first. The server has acknowledged them to clients, but the rows copied below would not
+        // include them.
         await WriteQueue.RecoverAsync(source, time, cancellationToken);
         var rows = new RowRestorer(target, time);
         await foreach (var row in SnapshotRows.ReadAsync(source, cancellationToken))
@@ -48,7 +49,10 @@ internal static class MetadataCopy
         await target.ExecuteAsync(new UpdateProperty { Time = now, Name = OwnershipLedger.Property, Expected = present, Value = ledger }, cancellationToken);
     }
 
-    /// <summary>Durably renames a closed database to an unused name that starts with the current name followed by the suffix.</summary>
+    /// <summary>
+    /// Durably renames a closed database by appending <paramref name="suffix"/> to its name. If the new name is taken, also appends a
+    /// number, such as <c>.2</c>.
+    /// </summary>
     public static void MoveAside(string database, string suffix)
     {
         var target = database + suffix;

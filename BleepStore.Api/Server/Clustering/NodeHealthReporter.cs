@@ -20,7 +20,8 @@ internal sealed class NodeHealthReporter(ClusterNode node, HealthMonitor health,
 
     private async Task<ClusterNodeHealth> ReportAsync(CancellationToken cancellationToken)
     {
-        // Turn off local reads. The status request was authenticated from the local metadata replica, but health checks must contact the quorum.
+        // The status request was authenticated with local reads, which use this node's copy of the metadata and work without a quorum. Turn
+        // local reads off, because the health checks must test whether the quorum is reachable.
         ReadConsistency.IsLocal = false;
         var lag = node.FindLagAsync(cancellationToken);
         var report = await health.CheckAsync(cancellationToken);

@@ -3,7 +3,7 @@ using BleepStore.Cluster.Disks;
 
 namespace BleepStore.Api.Server.Clustering;
 
-/// <summary>Reports this node as degraded until the node has confirmed that it has all of its shards.</summary>
+/// <summary>Reports this node as degraded until it has confirmed that it holds all of its shards (its pieces of the object data).</summary>
 internal sealed class ReplicasCondition(NodeReplicas replicas) : IHealthCondition
 {
     public string Name => "replicas";

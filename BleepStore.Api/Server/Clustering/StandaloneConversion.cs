@@ -11,8 +11,8 @@ using BleepStore.Metadata.Sqlite;
 namespace BleepStore.Api.Server.Clustering;
 
 /// <summary>
-/// Converts a stopped one-node cluster to a standalone store. The conversion runs the node without any S3 listener, so no write can arrive after
-/// the metadata is copied. It is safe to run again after an interruption.
+/// Converts a stopped one-node cluster to a standalone store. The conversion starts the node without an S3 listener, so that no client can
+/// write after the metadata is copied. An interrupted conversion can safely be run again.
 /// </summary>
 internal static class StandaloneConversion
 {
@@ -39,7 +39,8 @@ internal static class StandaloneConversion
         await StoreOpener.ClaimAsync(options.AsStandalone(), acceptEmptyStorage: false, environment, cancellationToken);
     }
 
-    // Check before opening the store. Opening would create a new cluster if none exists, or wait minutes for a quorum if the cluster has other nodes.
+    // Run this check before opening the store. If no cluster exists, opening the store would create one. If the cluster has other nodes,
+    // opening the store would wait several minutes for a quorum.
     private static void RequireStoppedLastNode(ClusterSettings cluster)
     {
         if (!Directory.Exists(cluster.ReplicaDirectory))
@@ -71,7 +72,9 @@ internal static class StandaloneConversion
         if (!discardsEvents && await store.Metadata.CountEventsAsync(cancellationToken) is var queue && queue != default)
         {
             throw new IOException(
-                $"{queue.Events} pending events and {queue.DeadLetters} dead letters would be lost. Start the server to deliver them, or use --discard-events.");
+                $"{queue.Events} pending events and {queue.DeadLetters} dead letters would be lost. "
+                + "Start the server to deliver the pending events, and run 'bleepstore events redrive' to retry the dead letters. "
+                + "To convert anyway, use --discard-events.");
         }
     }
 
@@ -95,8 +98,9 @@ internal static class StandaloneConversion
         MetadataCopy.MoveAside(database, ".unused");
 
         // Write a marker file that declares the cluster metadata outdated, so that neither a second conversion nor a cluster startup uses
-        // that metadata. Do this before the database gets its final name, because a standalone server can accept writes from that moment
-        // on. If the database is never renamed, startup discards the marker.
+        // that metadata. Write it before the rename below, because a standalone server can accept writes as soon as the database has its
+        // final name. If the process stops before the rename, the next cluster startup finds no standalone database and deletes the marker
+        // file.
         ClusterConversion.MarkDatabaseAsCurrent(cluster, store.StoreId);
         File.Move(database + UnfinishedSuffix, database);
         FileCalls.SyncDirectory(directory);

@@ -14,7 +14,9 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Creates, lists, verifies and prunes backups. If a server has the store open, the backup is delegated to it.</summary>
+/// <summary>
+/// Creates, lists, verifies and prunes backups. If a running server has the store open, that server is asked to create the backup.
+/// </summary>
 internal static class BackupCommand
 {
     private static readonly JsonSerializerOptions OneLine = new(AdminResponse.Json) { WriteIndented = false };
@@ -115,7 +117,7 @@ internal static class BackupCommand
         var removed = isDryRun ? "would be removed" : "removed";
         var lines = result.Removed.Select(name => $"{name}  {removed}")
             .Concat(result.KeptForRootKey.Select(name => $"{name}  kept because no newer snapshot includes its root key"))
-            .Concat(result.Incomplete.Select(name => $"{name}  kept, but not counted because it is incomplete; see bleepstore backup verify"));
+            .Concat(result.Incomplete.Select(name => $"{name}  kept; does not count toward --keep because it is incomplete (run 'bleepstore backup verify' for details)"));
         foreach (var line in lines.Order(StringComparer.Ordinal))
         {
             await output.WriteLineAsync(line);
@@ -123,7 +125,9 @@ internal static class BackupCommand
 
         if (result.TimelineCount > 1)
         {
-            await output.WriteLineAsync($"prune: --keep applies to each of {result.TimelineCount} timelines. Use --merge-timelines to count all snapshots together.");
+            await output.WriteLineAsync(
+                $"prune: --keep applies separately to each of {result.TimelineCount} timelines (one for each copy of the store). "
+                + "Use --merge-timelines to count all snapshots together.");
         }
 
         await output.WriteLineAsync($"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {CheckReport.FormatSize(result.FreedBytes)}");

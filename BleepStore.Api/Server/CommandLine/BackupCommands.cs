@@ -11,7 +11,7 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>The arguments that the backup and restore commands share.</summary>
 /// <param name="Target">A folder or <c>s3://bucket/prefix</c>.</param>
 /// <param name="File">The configuration file, or null for the default.</param>
-/// <param name="Flags">Configuration keys that command-line options override.</param>
+/// <param name="Flags">The settings that were given as command-line options. They override the configuration.</param>
 /// <param name="Url">The admin API URL, or null to derive it from the configuration.</param>
 /// <param name="Access">Resolves the endpoint and credentials of an S3 target.</param>
 internal sealed record BackupArguments(
@@ -117,7 +117,8 @@ internal sealed class BackupCommands(CommandBuilder cli)
 
     private Command WithTarget(string verb, string description, bool isOptional, Option[] options, Func<BackupArguments, ParseResult, CancellationToken, Task<int>> run)
     {
-        // TARGET is declared optional for "backup". Otherwise the parser would also require it before a subcommand such as "list".
+        // The "backup" command needs a TARGET but declares it optional. Otherwise, the parser would also require a TARGET before a
+        // subcommand, as in "backup TARGET list".
         var target = new Argument<string?>("TARGET")
         {
             Description = "A folder, or s3://BUCKET/PREFIX",

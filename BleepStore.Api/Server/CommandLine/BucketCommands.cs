@@ -101,7 +101,10 @@ internal sealed class BucketCommands(CommandBuilder cli)
     /// <summary>The output of <c>bucket list</c>.</summary>
     internal sealed record BucketPage(IReadOnlyList<BucketView> Buckets);
 
-    /// <summary>Keeps AWS SDK types out of delegate signatures, which would load the SDK whenever the command tree is built.</summary>
+    /// <summary>
+    /// Wraps the S3 client so that no delegate signature mentions an AWS SDK type. Such a signature would load the SDK for every command,
+    /// because every run builds the whole command tree.
+    /// </summary>
     private sealed class Connection(AmazonS3Client client)
     {
         public AmazonS3Client Client => client;

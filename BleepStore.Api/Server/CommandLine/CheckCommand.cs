@@ -10,7 +10,7 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Runs <c>fsck</c> or <c>scrub</c> offline. Read-only unless repair is requested.</summary>
+/// <summary>Runs <c>fsck</c> or <c>scrub</c> while the server is stopped. Changes nothing unless <c>--repair</c> is given.</summary>
 internal static class CheckCommand
 {
     public static async Task<int> RunAsync(
@@ -42,7 +42,10 @@ internal static class CheckCommand
             : ExitCodes.Success;
     }
 
-    /// <summary>Returns the keys that decrypt objects. Null if the root key, which encrypts the stored keys, is unavailable.</summary>
+    /// <summary>
+    /// Returns the encryption keys for objects. These keys are themselves encrypted with the root key, so the result is null if the root
+    /// key is unavailable.
+    /// </summary>
     private static ObjectKeys? FindKeys(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, IMetadataStore metadata)
     {
         try
@@ -56,7 +59,8 @@ internal static class CheckCommand
         }
     }
 
-    // Parity hides an offline disk from the check, but the check has not seen that disk's shards.
+    // Returns a failure message if any disk is offline. The check can read every object without such a disk, because reads reconstruct the
+    // missing data from parity. However, the data on the offline disk has not been checked.
     private static string? FindOfflineDisks(PoolObjectStorage? pool)
         => pool?.Context.Layout is { } layout && layout.Map.Disks
             .Where(disk => disk is { IsGone: false, State: not DiskState.Drained } && layout.Nodes.Contains(disk.Node) && !layout.IsOnline(disk.Id)).ToList() is { Count: > 0 } offline

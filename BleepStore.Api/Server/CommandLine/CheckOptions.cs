@@ -8,7 +8,7 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <param name="File">The configuration file, or null for the default.</param>
 /// <param name="Flags">Configuration overrides from flags, keyed by setting path, such as <c>data</c>.</param>
 /// <param name="IsJson">Whether to print JSON Lines.</param>
-/// <param name="MayRepair">Whether to apply repairs that cannot lose data.</param>
+/// <param name="MayRepair">Whether fsck repairs what it can. No repair deletes data.</param>
 /// <param name="IsDeep">Whether fsck reads all object data.</param>
 /// <param name="Scrub">The scrub settings, or null for fsck.</param>
 internal sealed record CheckArguments(
@@ -40,7 +40,7 @@ internal sealed class CheckOptions
 
     public IEnumerable<Option> ScrubCommandOptions => [.. _common.All, _rate, _checksums, _json];
 
-    /// <summary>Adds the positional argument that takes the data directory or the disks.</summary>
+    /// <summary>Adds the positional <c>DIR</c> argument, which takes either one data directory or several disk directories.</summary>
     public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
 
     public CheckArguments ReadFsck(ParseResult parsed) => new(

@@ -4,8 +4,8 @@ using BleepStore.Api.Maintenance.Integrity;
 namespace BleepStore.Api.Server.CommandLine;
 
 /// <summary>
-/// Prints the findings and summary of a check, such as fsck, to standard output. Progress goes to standard error, as a bar on a terminal and as
-/// periodic lines otherwise. In JSON mode, everything goes to standard output.
+/// Prints the findings and summary of a check, such as fsck, to standard output. Progress goes to standard error: a terminal shows a
+/// progress bar, and redirected output gets a line every few seconds. In JSON mode, everything goes to standard output.
 /// </summary>
 internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJson)
 {

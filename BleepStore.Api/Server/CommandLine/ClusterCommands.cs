@@ -62,7 +62,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 
         return await cli.PrintAsync(
             "This node will restart as a single-node cluster with its current data. Keep the object data of the other nodes, because this node may not hold all of it. "
-            + "On each of those nodes, empty only cluster.data_dir. Then add each node: bleepstore cluster add ADDRESS");
+            + "On each of the other nodes, delete the contents of cluster.data_dir and nothing else. "
+            + "Then add each node again: bleepstore cluster add ADDRESS");
     }
 
     private async Task<string> AddAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
@@ -95,8 +96,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         }
     }
 
-    // Remove the old node first. A new node counts as a member before it starts, so adding it while a failed node is still a member could leave the
-    // cluster without a quorum.
+    // Remove the old node first. A new node counts as a member as soon as it is added, even before it starts. If a failed node were still a
+    // member at that point, two members would be down, and the cluster could lose its quorum.
     private async Task<string> ReplaceAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
         await RemoveAsync(client, parsed, cancellationToken);

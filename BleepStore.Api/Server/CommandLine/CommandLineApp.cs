@@ -43,7 +43,7 @@ internal static class CommandLineApp
         });
     }
 
-    // Report only the first error, because the value of a mistyped option would appear as a second error.
+    // Report only the first error. A mistyped option causes two errors: one for its name and one for its value.
     private static string FormatParseError(ParseResult parsed)
     {
         if (parsed.CommandResult.Command is { Action: null, Subcommands.Count: > 0 } group)

@@ -27,7 +27,7 @@ internal sealed class CommonOptions
 
     public IEnumerable<Option> All => [_config, _data];
 
-    /// <summary>Adds the data directory or the disks as positional arguments.</summary>
+    /// <summary>Adds the positional <c>DIR</c> argument, which takes either one data directory or several disk directories.</summary>
     public void AddDirectoryArgument(Command command)
     {
         command.Arguments.Add(_folders);

@@ -82,7 +82,8 @@ internal sealed class DevCommand(CommandBuilder cli)
         return BleepStoreServer.StartAsync(options, new HostEnvironmentValues { Variables = values }, cancellationToken);
     }
 
-    // The cluster secret is saved for later runs, because the key that encrypts stored secrets is derived from it.
+    // Later runs must use the same cluster secret, so save it in a file. The root key, which encrypts the stored credentials and keys, is
+    // derived from the cluster secret.
     private static string ReadSecret(string data)
     {
         Directory.CreateDirectory(data);

@@ -13,8 +13,8 @@ namespace BleepStore.Api.Server.CommandLine;
 /// <summary>The <c>disk</c> commands. Results go to standard output, and progress goes to standard error.</summary>
 internal sealed class DiskCommands(CommandBuilder cli)
 {
-    // A wait fails after this many consecutive polls find only unrecoverable blobs in the repair queue. A single poll is not enough,
-    // because a disk's state is updated a short time after the queue changes.
+    // --wait fails after this many consecutive polls show that nothing left in the repair queue can be rebuilt. One such poll is not
+    // enough, because the server updates the disk states shortly after the queue. The next poll may show that the work is done.
     private const int MaxStuckPolls = 10;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
@@ -59,7 +59,8 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private static async Task<DiskView> SendAsync(AdminClient client, string path, string body, CancellationToken cancellationToken)
     {
-        // The response can take a long time, because the server may have to list all shards on the disk before a drain starts.
+        // The response can take a long time. Before a drain starts, the server may have to list every shard (piece of object data) on the
+        // disk.
         client.DisableTimeout();
         return JsonSerializer.Deserialize(await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), DiskClientJson.Default.DiskView)!;
     }
@@ -136,7 +137,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private TimeSpan ReadTimeout(ParseResult parsed) => ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
 
-    /// <summary>Polls until <paramref name="isDone"/> returns true. The server may restart in the meantime.</summary>
+    /// <summary>Polls the disk list until <paramref name="isDone"/> returns true. Polling continues if the server restarts.</summary>
     private async Task WaitAsync(AdminClient client, TimeSpan timeout, Func<DisksView, bool> isDone, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -44,7 +44,7 @@ internal static class DiskTable
 
     public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
-    /// <summary>Keeps the control characters in a path or message from reaching the terminal.</summary>
+    /// <summary>Escapes control characters in a path or message, so that the terminal does not interpret them.</summary>
     public static string Escape(string line) => line.Any(char.IsControl) ? LogText.Escape(line, MaxLineLength) : line;
 
     private static string StateOf(DiskView disk) => disk switch

@@ -16,8 +16,8 @@ internal static class ExitCodes
     public const int AddressUnavailable = 3;
 
     /// <summary>
-    /// The store cannot be opened. It may be in use, corrupt or in a newer format. Its metadata and storage may not belong together. Its WAL or its
-    /// root key (which encrypts stored secrets) may be missing.
+    /// The store cannot be opened. Possible causes: the store is in use, corrupt or in a newer format; the metadata database does not match
+    /// the object storage; the database's write-ahead log (WAL) is missing; or the root key, which encrypts stored secrets, is missing.
     /// </summary>
     public const int StoreUnavailable = 4;
 

@@ -4,7 +4,9 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Queries <c>/health</c>, for container images that have no other HTTP client.</summary>
+/// <summary>
+/// The <c>health</c> command, which queries <c>/health</c>. It exists for container images that have no other HTTP client.
+/// </summary>
 internal sealed class HealthCommand(CommandBuilder cli)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);

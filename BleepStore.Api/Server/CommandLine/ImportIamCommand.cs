@@ -64,7 +64,7 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or ArgumentException or InvalidOperationException)
         {
-            throw new ConfigurationException($"Cannot read {path} as the archive of 'mc admin cluster iam export'. {e.Message}");
+            throw new ConfigurationException($"Cannot read {path} as a ZIP file written by 'mc admin cluster iam export'. {e.Message}");
         }
     }
 }

@@ -79,7 +79,9 @@ internal sealed class MetaCommands(CommandBuilder cli)
         }
         catch (NotSupportedException)
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: warning: {metadata.Engine} does not support snapshots, so concurrent writes may be exported partially.");
+            await cli.Errors.WriteLineAsync(
+                $"bleepstore: warning: {metadata.Engine} does not support snapshots. "
+                + "If clients write during the export, the file may contain only part of their changes.");
             return metadata;
         }
     }
