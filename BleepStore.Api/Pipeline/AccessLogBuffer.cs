@@ -8,7 +8,7 @@ namespace BleepStore.Api.Pipeline;
 
 /// <summary>Buffered access log lines that will be written as one object.</summary>
 /// <param name="Target">The target bucket and key format.</param>
-/// <param name="Day">The event date, if log keys are partitioned by event time.</param>
+/// <param name="Day">The UTC date of the logged requests. Null unless the keys of log objects are partitioned by event time.</param>
 internal sealed record PendingLog(BucketRecord Source, LoggingConfiguration Target, DateOnly? Day, ArrayBufferWriter<byte> Lines);
 
 /// <summary>

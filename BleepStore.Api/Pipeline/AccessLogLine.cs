@@ -25,7 +25,7 @@ internal static class AccessLogLine
     {
         var (context, incoming) = (exchange.Context, exchange.Incoming ?? throw new InvalidOperationException("Only parsed requests are logged."));
 
-        // Behind a proxy, the TLS details describe the proxy's connection, not the client's.
+        // Omit the TLS details of a proxied request, because they describe the proxy's connection rather than the client's.
         var tls = context.Features.Get<ForwardedFeature>() is null ? context.Features.Get<ITlsHandshakeFeature>() : null;
         string[] fields =
         [

@@ -3,12 +3,13 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// Closes the connection when an <c>Expect: 100-continue</c> request gets a final response without a 100. The client may or may not send the body, so
-/// the connection cannot be reused (RFC 9110, section 10.1.1).
+/// Closes the connection if the server responds to an <c>Expect: 100-continue</c> request without first sending 100 Continue. The client
+/// may or may not send the body, so the connection cannot be reused (RFC 9110, section 10.1.1).
 /// </summary>
 /// <remarks>
-/// Without this class, Kestrel would keep the connection open and read the next request as the missing body. Kestrel also omits the 100 for
-/// an empty body, which makes botocore misread the next response and time out.
+/// Without this class, Kestrel would keep the connection open and read the next request as the missing body. Kestrel never sends 100
+/// Continue for an empty body, so the connection is closed in that case too. Otherwise, botocore would misread the next response and time
+/// out.
 /// </remarks>
 internal static class ExpectContinue
 {

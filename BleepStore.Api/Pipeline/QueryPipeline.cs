@@ -14,8 +14,8 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// Handles IAM and STS requests, which are forms posted to the root of the S3 endpoint. The body is read before authentication because the signature
-/// covers it.
+/// Handles IAM and STS requests. These use the AWS Query protocol: the client posts a form to the root path of the S3 endpoint. The body is
+/// read before authentication, because verifying the signature requires the body.
 /// </summary>
 internal sealed partial class QueryPipeline(
     S3RequestParser parser,
@@ -29,7 +29,7 @@ internal sealed partial class QueryPipeline(
 {
     private const int MaxFormBytes = 256 * 1024;
 
-    // Parameter lookup is linear, so cap the count well above what any action needs.
+    // Limit the number of parameters, because each lookup scans all of them. The limit is well above what any action needs.
     private const int MaxParameters = 1000;
     private const string FormType = "application/x-www-form-urlencoded";
 
@@ -100,7 +100,7 @@ internal sealed partial class QueryPipeline(
         exchange.Service = QueryService.FindByVersion(form["Version"]) ?? exchange.Service;
         if (form["Action"] is "AssumeRoleWithSAML")
         {
-            // This action is unsigned, so report it as unsupported before verifying a signature.
+            // Clients do not sign this action. Report it as unsupported here, before the signature check can reject the request.
             return QueryErrors.NotImplemented.WithMessage("SAML is not supported. Use AssumeRoleWithWebIdentity, or AssumeRole with an access key.");
         }
 
@@ -247,7 +247,7 @@ internal sealed partial class QueryPipeline(
         /// <summary>The request after authentication.</summary>
         public QueryRequest? Request { get; set; }
 
-        /// <summary>The error that ended the request before it was authenticated.</summary>
+        /// <summary>The error, if the request failed before authentication completed.</summary>
         public S3Error? Rejection { get; set; }
     }
 

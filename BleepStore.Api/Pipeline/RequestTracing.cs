@@ -41,7 +41,7 @@ internal static class RequestTracing
     {
         SetName(operation);
 
-        // Without an ASP.NET Core parent span, this becomes the server span.
+        // If ASP.NET Core has not started a request span, the operation span acts as the server span.
         var activity = Source.StartActivity(operation, Activity.Current is null ? ActivityKind.Server : ActivityKind.Internal);
         if (activity is { IsAllDataRequested: true })
         {
@@ -56,7 +56,9 @@ internal static class RequestTracing
         return activity;
     }
 
-    /// <summary>Ends the span of a request with its outcome: <c>ok</c> or the S3 error code.</summary>
+    /// <summary>
+    /// Ends an operation span and tags it with the outcome: <c>ok</c>, the S3 error code, or <c>error</c> if there is no code.
+    /// </summary>
     public static void Finish(Activity? activity, in RequestSummary summary)
     {
         if (activity is null)

@@ -55,12 +55,14 @@ internal sealed partial class S3Pipeline(
         {
             response = result = await ProcessAsync(exchange, context.RequestAborted);
 
-            // The client may read slowly, so let garbage collection proceed for everything except the data that the response needs.
+            // While the request runs, exchange.Reader keeps storage garbage collection from deleting any data that the request might read.
+            // Sending the response to a slow client can take a long time, so from here on protect only the data that the response needs.
             exchange.Reader?.KeepOnly(response.Reads);
             response = await admission.AdmitResponseAsync(exchange, response, context.RequestAborted);
             if (response.Status is >= 400 and (< 500 or 501) && exchange.Bucket is null && exchange.Incoming?.Bucket is { } bucket)
             {
-                // Look up the bucket so that requests rejected before authorization also appear in its access log.
+                // The request was rejected before its bucket was loaded. Load the bucket now so that the request appears in the bucket's
+                // access log.
                 exchange.Bucket = await metadata.FindBucketAsync(bucket, context.RequestAborted);
             }
 
@@ -74,7 +76,8 @@ internal sealed partial class S3Pipeline(
         }
         catch (Exception e)
         {
-            // The headers were sent or the connection failed. Abort so that the client cannot mistake a partial body for a complete one.
+            // It is too late for an error response: the headers were already sent or the connection failed. Abort so that the client cannot
+            // mistake a partial body for a complete one.
             response = S3Errors.InternalError;
             corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
             Log.ResponseFailed(logger, exchange.RequestId, e);
@@ -157,7 +160,10 @@ internal sealed partial class S3Pipeline(
         }
     }
 
-    /// <summary>Waits for queued object writes to be committed before running a request that may change the same objects.</summary>
+    /// <summary>
+    /// Waits until the writes in the <see cref="WriteQueue"/> are committed, because this request may change the same objects. Does not
+    /// wait for GET, HEAD or PutObject requests.
+    /// </summary>
     private ValueTask FlushQueuedWritesAsync(S3OperationDefinition definition, CancellationToken cancellationToken)
         => definition.Method is "GET" or "HEAD" || definition == PutObject.Definition ? ValueTask.CompletedTask : writes.WaitForPendingAsync(cancellationToken);
 
@@ -167,9 +173,9 @@ internal sealed partial class S3Pipeline(
         await FlushQueuedWritesAsync(definition, cancellationToken);
         if (!definition.TakesBody)
         {
-            // Register as a reader, so that garbage collection keeps the data that this request reads. If the request has a body, its
-            // handler registers instead, and does so only after receiving the body. A slow upload therefore does not delay garbage
-            // collection.
+            // Register as a reader, so that storage garbage collection does not delete data that this request reads. Requests with a body
+            // are not registered here, because a slow upload would delay garbage collection. If such a request reads object data, its
+            // handler registers after the body has arrived.
             exchange.Reader = readers.Enter(metadata.PublishedSequence);
         }
 
@@ -208,7 +214,8 @@ internal sealed partial class S3Pipeline(
     {
         corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
         var error = ExceptionErrors.Map(e);
-        // 501, 507 and the server's own throttling are expected rejections and appear only in the access log.
+        // Do not log an error for 501, 507 or a SlowDown raised by this server. These rejections are expected and appear only in the access
+        // log.
         if (error.Status is >= 500 and not (501 or 507) && !(e is S3Exception && error.Code == S3Errors.SlowDown.Code))
         {
             Log.RequestFailed(logger, exchange.RequestId, exchange.Definition?.Name, error.Code, e);
@@ -226,7 +233,10 @@ internal sealed partial class S3Pipeline(
     private static bool IsBrowserRequest(IncomingRequest incoming)
         => incoming.IsWebsite || incoming.Headers.Origin.Count > 0 || incoming.Method == "OPTIONS";
 
-    /// <summary>Handles CORS preflight and website requests. For other requests, records the CORS headers and returns null.</summary>
+    /// <summary>
+    /// Handles CORS preflight and website requests. For any other request, saves the CORS response headers in the exchange and returns
+    /// null.
+    /// </summary>
     private async ValueTask<S3Response?> HandleBrowserRequestAsync(Exchange exchange, IncomingRequest incoming, CancellationToken cancellationToken)
     {
         if (incoming.Method == "OPTIONS")
@@ -335,16 +345,21 @@ internal sealed class Exchange(HttpContext context, string requestId)
 
     public long BytesSent { get; set; }
 
-    /// <summary>Keeps garbage collection from deleting the data that the request reads. Null until the request starts reading.</summary>
+    /// <summary>
+    /// Keeps storage garbage collection from deleting the data that the request reads. Null until the request starts reading.
+    /// </summary>
     public ReaderRegistry.Registration? Reader { get; set; }
 
     /// <summary>The tenant for rate limits and the memory budget. Valid once the caller and the bucket are known.</summary>
     public Tenant Tenant => Tenant.Of(Caller, Bucket);
 
-    /// <summary>The request's part of the memory budget, or null if it needs none.</summary>
+    /// <summary>The memory reserved for the request, or null if the request needs no reservation.</summary>
     public MemoryBudget.Reservation? Memory { get; set; }
 
-    /// <summary>The stream that the handler reads instead of the raw body while the request holds <see cref="Memory"/>.</summary>
+    /// <summary>
+    /// A wrapper that detects a slowly arriving request body. If it is set, the handler reads it instead of the raw body. It is set only if
+    /// the request has reserved <see cref="Memory"/> for its body.
+    /// </summary>
     public SlowBodyGuard? GuardedBody { get; set; }
 
     /// <summary>Releases everything that the request holds.</summary>

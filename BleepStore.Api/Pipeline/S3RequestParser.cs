@@ -11,10 +11,13 @@ namespace BleepStore.Api.Pipeline;
 /// </summary>
 internal sealed class S3RequestParser(ImmutableArray<string> domains, params ImmutableArray<string> websiteDomains)
 {
-    /// <summary>The value substituted for an invalid Content-Length. It is so large that the data after the headers is never parsed as another request.</summary>
+    /// <summary>
+    /// The value that replaces an invalid Content-Length when the headers are decoded. The value is so large that Kestrel treats all
+    /// remaining data as the body and never parses it as another request.
+    /// </summary>
     public const long InvalidLength = long.MaxValue;
 
-    // The longest suffix wins, so that s3.example.com is found before example.com.
+    // Sort the longest domains first, so that a host name is matched against s3.example.com before example.com.
     private readonly ImmutableArray<string> _domains = [.. domains.OrderByDescending(domain => domain.Length)];
     private readonly ImmutableArray<string> _websiteDomains = [.. websiteDomains.OrderByDescending(domain => domain.Length)];
 
@@ -89,7 +92,7 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
     {
         if (!target.StartsWith('/'))
         {
-            // For an absolute-form target, Kestrel has already extracted the host.
+            // The target is an absolute URL, such as http://host/path. Skip the scheme and host, which Kestrel has already parsed.
             var scheme = target.IndexOf("://", StringComparison.Ordinal);
             if (scheme < 0)
             {

@@ -11,8 +11,8 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
 {
     private const int FirstBytes = 64 * 1024;
 
-    // Data is stored in 64 KiB blocks. A flush passes data to the socket thread, and that handoff costs as much as reading one block. Send
-    // two blocks per flush to halve the number of handoffs.
+    // Data is stored in 64 KiB blocks. Each flush hands data to the socket thread, and that handoff costs as much as reading one block.
+    // Send two blocks per flush to halve the number of handoffs.
     private const int ChunkBytes = 128 * 1024;
 
     /// <summary>
@@ -22,9 +22,9 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
     internal TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Writes a response and returns the response that was actually sent. The two differ if the given response is a placeholder for an
-    /// operation that is still running, or if the first read of object data fails. If a failure occurs after the headers are sent, this
-    /// method throws and the caller must abort the connection.
+    /// Writes <paramref name="response"/> and returns the response that was actually sent, which differs in two cases. If the operation is
+    /// still running (<see cref="S3Response.Deferred"/>), its final response is sent. If the first read of object data fails, an error is
+    /// sent. If a failure occurs after the headers are sent, this method throws and the caller must abort the connection.
     /// </summary>
     public async ValueTask<S3Response> WriteAsync(HttpContext context, Exchange exchange, S3Response response)
     {
@@ -155,7 +155,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
         document.End();
     }
 
-    // Errors echo client input. Replace invalid XML characters so that the client can still parse the error code.
+    // Error details can contain client input. Replace invalid XML characters so that the client can still parse the error code.
     private static string ToXmlText(string value)
         => string.Create(value.Length, value, static (text, source) =>
         {
@@ -205,7 +205,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
         {
             if (count == 0)
             {
-                throw new EndOfStreamException($"{remaining} bytes are missing.");
+                throw new EndOfStreamException($"The object data ended {remaining} bytes short of the expected length.");
             }
 
             output.Advance(count);
@@ -239,8 +239,8 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
         }
         finally
         {
-            // A disconnect cancels the deferred operation. Wait for the operation to end, because the data that it reads must stay
-            // protected from garbage collection until then.
+            // If the client disconnects, the deferred operation is canceled but may still be reading object data. Wait for it to end. After
+            // this method returns, storage garbage collection is free to delete that data.
             await ((Task)deferred).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -8,8 +8,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Pipeline;
 
 /// <summary>
-/// Matches requests to operation definitions. A request for an unhandled subresource gets a 501 response. It never falls through to the
-/// plain bucket or object operation, so <c>DELETE /bucket?policy</c> cannot delete the bucket.
+/// Matches requests to operation definitions. A request for an unhandled subresource gets a 501 response. Such a request never falls
+/// through to the plain bucket or object operation. For example, <c>DELETE /bucket?policy</c> can never delete the bucket.
 /// </summary>
 internal sealed class S3Router
 {
@@ -24,11 +24,12 @@ internal sealed class S3Router
         ],
         StringComparer.Ordinal);
 
-    // Signature parameters are never subresources, even when empty.
+    // In a PUT, POST or DELETE request, an unknown parameter with no value is treated as an unsupported subresource. These parameters are
+    // exempt from that rule.
     private static readonly FrozenSet<string> SignatureParameters = FrozenSet.ToFrozenSet(
         ["AWSAccessKeyId", "Expires", "Signature", "x-id"], StringComparer.Ordinal);
 
-    // S3 treats any other method as a malformed request.
+    // As in S3, a request whose method is not in this list is rejected as malformed.
     private static readonly FrozenSet<string> Methods = FrozenSet.ToFrozenSet(["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PATCH"], StringComparer.Ordinal);
 
     private readonly FrozenDictionary<(string Method, S3Resource Resource), ImmutableArray<Candidate>> _candidates;
@@ -141,7 +142,7 @@ internal sealed class S3Router
             || parameter.Name.Equals(definition.Header, StringComparison.OrdinalIgnoreCase);
     }
 
-    // Only PUT requests can copy, so a copy source on these methods is an error.
+    // Only a PUT request can copy. Reject a copy source header on GET, HEAD, DELETE and CompleteMultipartUpload requests.
     private static S3Error? ValidateCopySource(IncomingRequest request, Subresource? subresource)
         => request.Method is "GET" or "HEAD" or "DELETE" || (request.Method == "POST" && subresource?.Name == "uploadId")
             ? request.Header(CopySource.Header) is { } source
@@ -162,7 +163,7 @@ internal sealed class S3Router
             || parameter.Name.Equals("x-amz-copy-source", StringComparison.OrdinalIgnoreCase)
             || IsUnknownSubresource(method, parameter);
 
-    // list-type only selects the ListObjects version. Other reads ignore it.
+    // list-type only selects the ListObjects version. Other GET and HEAD operations ignore the parameter.
     private static bool IsIgnored(string method, QueryParameter parameter) => parameter.Name == "list-type" && method is ("GET" or "HEAD");
 
     private static bool IsUnknownSubresource(string method, QueryParameter parameter)

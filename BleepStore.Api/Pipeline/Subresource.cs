@@ -20,7 +20,7 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
     private static readonly FrozenSet<string> VersionedSubresources = FrozenSet.ToFrozenSet(
         ["acl", "annotation", "attributes", "encryption", "legal-hold", "restore", "retention", "select", "tagging"], StringComparer.Ordinal);
 
-    // Methods are listed in Allow header order.
+    // Each entry lists its methods in the order in which they appear in the Allow header.
     private static readonly FrozenDictionary<string, Subresource> BucketSubresources = Table(
     [
         new("abac", "BUCKET_ABAC", "GET", "PUT"),
@@ -118,7 +118,7 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
             return Part;
         }
 
-        // GetPart uses partNumber and uploadId to identify the part.
+        // These three parameters do not conflict: ?part is the subresource, and partNumber and uploadId identify the part.
         if (names is [WholePart, PartNumber, "uploadId"])
         {
             return table[WholePart];

@@ -9,7 +9,7 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Operations.Website;
 
 /// <summary>
-/// Serves a bucket as a static website. Every object read goes through normal authorization as an anonymous request. See
+/// Serves a bucket as a static website. Each object is read with the permissions of an anonymous caller. See
 /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteEndpoints.html
 /// </summary>
 internal sealed class WebsiteHandler(IMetadataStore metadata, VerifiedRequest.Verifier verifier, Authorizer authorizer, ObjectReadHandler read)
@@ -77,7 +77,7 @@ internal sealed class WebsiteHandler(IMetadataStore metadata, VerifiedRequest.Ve
             : FindRedirect(document) ?? S3Response.FromContent(error.Status, document.Content, document.ContentLength ?? 0, document.Reads).WithHeadersFrom(document).WithError(error);
     }
 
-    /// <summary>Returns the object's website redirect, or null if it has none.</summary>
+    /// <summary>Returns a 301 response if the object has a website redirect location; otherwise, null.</summary>
     private static S3Response? FindRedirect(S3Response page)
     {
         foreach (var (name, value) in page.Headers)
@@ -105,7 +105,7 @@ internal sealed class WebsiteHandler(IMetadataStore metadata, VerifiedRequest.Ve
             }
         }
 
-        // Forward the client details that policy conditions use.
+        // Copy these two headers because bucket policy conditions can test them.
         headers["User-Agent"] = request.Headers.UserAgent;
         headers["Referer"] = request.Headers.Referer;
         var objectRequest = new IncomingRequest

@@ -5,12 +5,14 @@ namespace BleepStore.Api.Pipeline.Admission;
 
 /// <summary>
 /// Limits the memory that requests use for buffers. A request reserves all of its memory in one step and never waits for more, so requests
-/// cannot deadlock. Each <see cref="Tenant"/> may reserve only a fraction of the memory that other tenants are not using. Thread-safe.
+/// cannot deadlock. Each <see cref="Tenant"/> (an account, or the anonymous users of its buckets) may reserve only a fraction of the memory
+/// that other tenants are not using. Thread-safe.
 /// </summary>
 internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
 {
     /// <summary>
-    /// The maximum time that a request waits for memory. It is shorter than the AWS SDKs' read timeouts, so clients receive SlowDown before they time out.
+    /// The maximum time that a request waits for memory. This time is shorter than the AWS SDKs' read timeouts, so clients receive SlowDown
+    /// before they time out.
     /// </summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(20);
 
@@ -34,7 +36,7 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
     /// <summary>Reserves memory, waiting if necessary. Returns null if the queue is full or <see cref="MaxWait"/> passes.</summary>
     public ValueTask<Reservation?> ReserveAsync(Tenant tenant, MemoryDemand demand, CancellationToken cancellationToken)
     {
-        // Cap the demand at the budget, so that an oversized request can still run when no other request holds memory.
+        // Cap the demand at the total memory for running requests. An oversized request can then still run, but only alone.
         demand = demand with { Bytes = Math.Min(demand.Bytes, _running.CapacityBytes) };
         LinkedListNode<Waiter> node;
         lock (_lock)
@@ -58,8 +60,8 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
     }
 
     /// <summary>
-    /// Returns true if a request from this tenant is waiting for memory. Also returns true if a request from another tenant is waiting and
-    /// that tenant has reserved less memory than this one.
+    /// Returns true if <paramref name="tenant"/> holds up a request that is waiting for memory. A waiting request counts if it belongs to
+    /// the same tenant, or to a tenant that has less memory reserved.
     /// </summary>
     public bool IsContended(Tenant tenant)
     {
@@ -76,8 +78,8 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
         await waiter.Task.WaitAsync(MaxWait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
-            // The memory may have been granted just after the timeout or cancellation. Granting removes the waiter from
-            // the queue, so a waiter that is no longer queued has a reservation.
+            // The memory may have been granted just after the timeout or cancellation. Release removes a waiter from the queue when it
+            // grants the memory. If this waiter has left the queue, it has its memory.
             if (node.List is null)
             {
                 return new Reservation(this, waiter.Tenant, waiter.Demand.Bytes);

@@ -6,33 +6,35 @@ namespace BleepStore.Api.Pipeline.Admission;
 /// <param name="Bytes">The maximum number of bytes that the request buffers while it runs.</param>
 /// <param name="WaitingBytes">The maximum number of bytes that the connection buffers while the request waits.</param>
 /// <param name="Share">
-/// The tenant's memory limit, as a fraction of the memory that other tenants are not using. The tenant's reservations, including this
-/// request, must fit within that limit. Cheaper requests get a higher fraction, so they can still run when the tenant's large uploads have
-/// to wait.
+/// Limits the total memory of the request's <see cref="Requests.Tenant"/>, including this request. For example, 0.5 allows the tenant half
+/// of the memory that other tenants are not using. Small transfers and downloads get a higher share than large uploads, so they can still
+/// run while the tenant's large uploads wait.
 /// </param>
 internal readonly record struct MemoryDemand(long Bytes, long WaitingBytes, double Share);
 
 /// <summary>Estimates the memory that a request needs from its size and the storage backend's buffer sizes.</summary>
-/// <param name="WriteBytes">The most that the backend buffers for one write.</param>
-/// <param name="ReadBytes">The most that the backend buffers for one read.</param>
+/// <param name="WriteBytes">The maximum size of the backend's buffers for one write.</param>
+/// <param name="ReadBytes">The maximum size of the backend's buffers for one read.</param>
 internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
 {
     /// <summary>
-    /// Transfers up to this size need no reservation. They use about as much memory as a connection does, and the number of connections is limited separately.
+    /// A transfer of up to this size reserves no memory. It uses about as much memory as its connection does, and the server already limits
+    /// the number of connections.
     /// </summary>
     public const long ExemptBytes = 64 << 10;
 
-    /// <summary>The most that Kestrel reads ahead on an HTTP/1.1 connection.</summary>
+    /// <summary>The maximum number of bytes that Kestrel reads ahead on an HTTP/1.1 connection.</summary>
     public const int ReadAheadBytes = 256 << 10;
 
-    /// <summary>The most that Kestrel reads ahead on an HTTP/2 stream.</summary>
+    /// <summary>The maximum number of bytes that Kestrel reads ahead on an HTTP/2 stream.</summary>
     public const int StreamWindowBytes = 1 << 20;
 
     private const long SmallBytes = 1 << 20;
     private const long EncryptionBytes = 192 << 10;
     private const long ResponseBytes = 192 << 10;
 
-    // The memory that an XML or JSON body needs, as a multiple of its size. This covers the read buffer, which doubles as it grows, and the parsed nodes.
+    // The memory that an XML or JSON body needs, as a multiple of its size. The factor covers both the parsed document and the read buffer,
+    // which grows by doubling.
     private const int DocumentCopies = 4;
 
     private const double SmallShare = 3.0 / 4;
@@ -43,8 +45,8 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     public static BufferSizes Local { get; } = new(Storage.Local.BlobWriter.BufferSize, Storage.Local.BlobLayout.FrameSize);
 
     /// <summary>
-    /// The extra bytes that one read buffers when data is spread over several disks, in addition to <see cref="ReadBytes"/>. If the
-    /// requested length is smaller than this value, the read needs only that many extra bytes.
+    /// The maximum memory that one read needs in addition to <see cref="ReadBytes"/> when data is erasure coded across several disks. The
+    /// extra memory for a read is also capped at the length of that read.
     /// </summary>
     public long ShardReadBytes { get; init; }
 

@@ -10,7 +10,9 @@ internal readonly record struct Rates(int RequestsPerSecond, int ListingsPerSeco
 
 /// <summary>The configured rate limits.</summary>
 /// <param name="Default">The rates of every account that is not in <paramref name="Accounts"/>.</param>
-/// <param name="Accounts">Rates for individual accounts, each identified by its ID or 12-digit number.</param>
+/// <param name="Accounts">
+/// Rates for individual accounts. Each entry names an account by its canonical ID or its 12-digit account number.
+/// </param>
 internal sealed record RateLimitSettings(Rates Default, ImmutableArray<(string Account, Rates Rates)> Accounts)
 {
     public static readonly RateLimitSettings None = new(default, []);
@@ -35,7 +37,7 @@ internal sealed class RateLimits : IDisposable
         _limiter = PartitionedRateLimiter.Create<Partition, Partition>(partition => RateLimitPartition.Get(partition, create));
     }
 
-    /// <summary>Counts a request. Returns the limit that it exceeds, or null if it may run.</summary>
+    /// <summary>Counts a request against the tenant's limits. Returns the exceeded limit, or null if the request may run.</summary>
     public ThrottleReason? Check(Tenant tenant, bool isListing)
         => isListing && !TryAcquire(new Partition(tenant, IsListing: true)) ? ThrottleReason.ListingRate
             : !TryAcquire(new Partition(tenant, IsListing: false)) ? ThrottleReason.RequestRate
@@ -51,7 +53,7 @@ internal sealed class RateLimits : IDisposable
             return RateLimitPartition.GetNoLimiter(partition).Factory(partition);
         }
 
-        // The partitioned limiter refills all buckets from one timer.
+        // AutoReplenishment is off because the partitioned limiter refills all token buckets from one timer.
         return new TokenBucketRateLimiter(
             new TokenBucketRateLimiterOptions { TokenLimit = rate, TokensPerPeriod = rate, ReplenishmentPeriod = TimeSpan.FromSeconds(1), AutoReplenishment = false });
     }

@@ -5,7 +5,10 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.Api.Pipeline.Admission;
 
-/// <summary>Applies the rate limits and the memory budget to S3 requests. Reservations are stored on the request's Exchange, and the pipeline releases them.</summary>
+/// <summary>
+/// Applies the rate limits and the memory budget to S3 requests. Each memory reservation is stored in <see cref="Exchange.Memory"/>, and
+/// <see cref="S3Pipeline"/> releases it when the request ends.
+/// </summary>
 internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers, ThrottleCounts counts, TimeProvider time, RateLimits? rates = null)
 {
     private static readonly S3Error NoMemory = S3Errors.SlowDown.WithMessage("Too many transfers are in progress. Retry later, or send fewer requests at once.");
@@ -22,7 +25,9 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
         return S3Errors.SlowDown;
     }
 
-    /// <summary>Reserves memory for an upload, a copy or a large document. Returns SlowDown if the memory is not available.</summary>
+    /// <summary>
+    /// Reserves memory for an upload, a copy or a large XML or JSON body. Returns SlowDown if the memory is not available.
+    /// </summary>
     public ValueTask<S3Error?> AdmitRequestAsync(Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, CancellationToken cancellationToken)
     {
         if (records.SourceObject is { Size: > BufferSizes.ExemptBytes } source)

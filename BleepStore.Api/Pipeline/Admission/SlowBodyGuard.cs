@@ -6,14 +6,14 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Pipeline.Admission;
 
 /// <summary>
-/// Fails a request if its body has almost stopped arriving and other requests are waiting for the memory that it has reserved. Time spent
+/// Wraps a request body. Fails the request if the client sends the body too slowly while other requests are waiting for memory. Time spent
 /// waiting for the storage backend does not count against the client.
 /// </summary>
 internal sealed class SlowBodyGuard : ReadOnlyStream
 {
     public static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    // The client must send MinProgressBytes within GraceChecks checks, which is an average of 32 KiB per second.
+    // The client has GraceChecks check intervals (10 seconds) to send MinProgressBytes. That is an average of 32 KiB per second.
     public const int GraceChecks = 10;
     private const long MinProgressBytes = GraceChecks * (32 << 10);
 

@@ -3,7 +3,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Pipeline.Audit;
 
-/// <summary>Logs failed sign-ins and changes to identities, bucket configurations and the server. Thread-safe.</summary>
+/// <summary>
+/// Logs changes to identities, bucket configurations and the server. Also logs failed sign-ins, which are requests whose credentials were
+/// rejected. Thread-safe.
+/// </summary>
 internal sealed partial class AuditLog : IDisposable
 {
     /// <summary>Log category, for filters.</summary>
@@ -20,7 +23,9 @@ internal sealed partial class AuditLog : IDisposable
         _limiter = new FailedSignInLimiter(time, (count, source, sourceCount) => Log.Suppressed(_logger, count, source, sourceCount));
     }
 
-    /// <summary>Writes a record. Unauthenticated failures are rate limited; all other records are always written.</summary>
+    /// <summary>
+    /// Writes a record. Records of failed requests from unauthenticated clients are rate limited. All other records are always written.
+    /// </summary>
     public void Write(AuditRecord record)
     {
         var isUnauthenticatedFailure = record.IsFailedSignIn || record is { Principal: null, Status: not < 400 };

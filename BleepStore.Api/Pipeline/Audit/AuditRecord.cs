@@ -5,8 +5,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Pipeline.Audit;
 
 /// <summary>
-/// Describes one change or sign-in attempt for the <see cref="AuditLog"/>. Values can be untrusted text, which the log escapes and truncates. They
-/// must never contain a secret.
+/// Describes one change or sign-in attempt for the <see cref="AuditLog"/>. Values may contain untrusted text, because the log escapes and
+/// truncates them. Values must never contain a secret.
 /// </summary>
 /// <param name="context">The request, which supplies the client address and user agent.</param>
 /// <param name="api">The API that received the request, such as <c>iam</c>.</param>
@@ -19,7 +19,7 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
 
     public string Api { get; } = api;
 
-    /// <summary>The client address after resolving trusted proxies.</summary>
+    /// <summary>The client's address. For a request from a trusted proxy, this is the client address that the proxy reported.</summary>
     public IPAddress? RemoteAddress { get; } = context.Connection.RemoteIpAddress;
 
     public string UserAgent { get; } = context.Request.Headers.UserAgent.ToString();
@@ -70,7 +70,8 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
     }
 
     /// <summary>
-    /// Marks the record as a failed sign-in if the error rejects the credentials. Does nothing if the error is about the request's syntax.
+    /// Marks the record as a failed sign-in if the error means that the credentials were rejected. Does nothing for other errors, such as a
+    /// malformed request.
     /// </summary>
     public void SetRejection(S3Error error)
     {
@@ -84,8 +85,8 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
         AccessKey = claimed is not null && error.Code == S3Errors.InvalidAccessKeyId.Code ? Mask(claimed) : claimed;
     }
 
-    // Masks a rejected access key, because the user may have entered a secret key by mistake. A value that has the format of a generated
-    // access key is left unmasked.
+    // Masks an unknown access key ID, because the user may have entered a secret key in its place. A value that looks like a generated
+    // access key ID (20 characters, starting with AKIA or ASIA) is left unmasked.
     private static string Mask(string accessKey)
         => accessKey.Length == GeneratedKeyLength && (accessKey.StartsWith("AKIA", StringComparison.Ordinal) || accessKey.StartsWith("ASIA", StringComparison.Ordinal))
             ? accessKey

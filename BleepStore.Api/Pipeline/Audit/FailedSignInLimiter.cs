@@ -4,7 +4,10 @@ using System.Net.Sockets;
 namespace BleepStore.Api.Pipeline.Audit;
 
 /// <summary>Limits the number of audit records per minute for clients without valid credentials, and counts the suppressed records. Thread-safe.</summary>
-/// <param name="report">Receives the total number of suppressed records, the client address with the most suppressed records, and the count for that address.</param>
+/// <param name="report">
+/// Called at the end of each minute in which records were suppressed. The arguments are the total number suppressed, the client address
+/// with the most suppressed records, and the count for that address.
+/// </param>
 internal sealed class FailedSignInLimiter(TimeProvider time, Action<long, string, long> report) : IDisposable
 {
     public const int MaxPerSource = 10;

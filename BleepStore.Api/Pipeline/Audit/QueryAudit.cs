@@ -6,7 +6,7 @@ namespace BleepStore.Api.Pipeline.Audit;
 /// <summary>Selects the parameters of an IAM or STS request that appear in its audit record.</summary>
 internal static class QueryAudit
 {
-    // An allowlist, because other parameters can hold secrets, such as WebIdentityToken and ExternalId.
+    // Only these parameters are logged. Other parameters, such as WebIdentityToken and ExternalId, can hold secrets.
     private static readonly string[] Parameters =
     [
         "UserName", "GroupName", "RoleName", "RoleArn", "RoleSessionName", "Name", "PolicyName", "PolicyArn", "VersionId", "SetAsDefault", "AccessKeyId",

@@ -2,7 +2,9 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Pipeline.Audit;
 
-/// <summary>Writes the audit record of an S3 request that changes a bucket or has invalid credentials.</summary>
+/// <summary>
+/// Writes the audit record of an S3 request that creates, deletes or configures a bucket, or that has invalid credentials.
+/// </summary>
 internal static class S3Audit
 {
     /// <summary>Writes the record, if the request needs one.</summary>
