@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Requests;
 
 /// <summary>A parsed <c>x-amz-copy-source</c> header: <c>[/]bucket/key[?versionId=…]</c>, percent-encoded.</summary>
-/// <param name="VersionId">Version copied; null for the current one.</param>
+/// <param name="VersionId">The version to copy, or null for the current version.</param>
 internal sealed record CopySource(string Bucket, string Key, string? VersionId)
 {
     public const string Header = "x-amz-copy-source";
@@ -21,7 +21,7 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
             : null;
 
     /// <summary>Reads the header.</summary>
-    /// <exception cref="S3Exception">InvalidArgument: no bucket, no key, or not UTF-8.</exception>
+    /// <exception cref="S3Exception">InvalidArgument if the bucket or key is missing, or if the value is not valid UTF-8.</exception>
     public static CopySource Parse(IncomingRequest request)
     {
         var text = request.Header(Header) ?? "";
@@ -30,7 +30,7 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
         string? versionId;
         try
         {
-            // As in S3, a plus sign in this header is a space, unlike in a request's path. Clients send %2B for a plus.
+            // As in S3, "+" in this header means a space, and clients send %2B for a literal plus sign. In a request path, "+" is literal.
             versionId = question < 0 ? null : PercentEncoding.Decode(ToLatin1(text[(question + 11)..]), plusIsSpace: true);
             path = PercentEncoding.Decode(ToLatin1(question < 0 ? text : text[..question]), plusIsSpace: true);
         }
@@ -69,7 +69,7 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
         => Parse(request.Incoming).VersionId
             ?? (request.SourceBucket.Versioning == VersioningState.Unversioned || request.SourceObject is not { IsNull: false } source ? null : source.VersionId);
 
-    // Header values were decoded as UTF-8. Convert non-ASCII text back to one character per byte before percent-decoding.
+    // PercentEncoding.Decode expects one character per byte, but the server has already decoded the header as UTF-8. Undo that decoding.
     private static string ToLatin1(string text) => Ascii.IsValid(text) ? text : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
     // If the source is a URL of this server, strips the scheme and host. A URL with any other host is left unchanged and is later rejected

@@ -13,13 +13,15 @@ internal static class ObjectVersions
     private const string IdHeader = "x-amz-version-id";
     private const string MarkerHeader = "x-amz-delete-marker";
 
-    /// <summary>The name of the configuration entry that marks a bucket as the target of <c>bleepstore import</c>.</summary>
+    /// <summary>
+    /// A key in <see cref="BucketRecord.Configurations"/>. A bucket has this entry if <c>bleepstore import</c> has imported into it.
+    /// </summary>
     public const string ImportConfiguration = "import";
 
     /// <summary>
-    /// Returns true for the string <c>"null"</c> or an ID in this server's format. Like AWS, the server returns different errors for
-    /// malformed and unknown IDs. A bucket that was imported from another server accepts IDs in any format, because its versions keep their
-    /// original IDs.
+    /// Returns true for the string <c>"null"</c> or an ID in this server's format. In a bucket that was imported from another server, IDs
+    /// in other formats are also well formed, because imported versions keep their original IDs. The check lets the server return different
+    /// errors for malformed and unknown IDs, as AWS does.
     /// </summary>
     public static bool IsWellFormed(BucketRecord bucket, string versionId)
         => versionId == ObjectRecord.NullVersion || VersionIds.CouldBeGiven(versionId)
@@ -35,7 +37,7 @@ internal static class ObjectVersions
             : S3Errors.Argument(parameter, versionId, "Invalid version id specified");
 
     /// <summary>Returns the response for an object or version that is missing or is a delete marker.</summary>
-    /// <param name="request">A request whose object is null.</param>
+    /// <param name="request">A request whose <see cref="S3Request.Object"/> is null.</param>
     /// <param name="rejectDeleteMarker">
     /// True to return MethodNotAllowed instead of NoSuchKey when the key's latest version is a delete marker.
     /// </param>
@@ -63,7 +65,7 @@ internal static class ObjectVersions
     public static S3Response WithVersion(this S3Response response, BucketRecord bucket, ObjectRecord version)
         => bucket.Versioning == VersioningState.Unversioned ? response : response.With(IdHeader, version.VersionId);
 
-    /// <summary>Adds the modified version's ID unless the bucket is unversioned.</summary>
+    /// <summary>Adds a header with the ID of the version that the request changed, unless the bucket is unversioned.</summary>
     public static S3Response WithChanged(this S3Response response, WriteOutcome outcome) => response.With(IdHeader, outcome.VersionId);
 
     /// <summary>Adds the new version's ID. As on AWS, the header is omitted for the null version.</summary>
@@ -74,7 +76,7 @@ internal static class ObjectVersions
     public static S3Response WithDeleted(this S3Response response, WriteOutcome outcome)
         => response.With(IdHeader, outcome.VersionId).With(MarkerHeader, outcome.IsDeleteMarker ? "true" : null);
 
-    /// <summary>Returns a random salt for new version IDs, or 0 if versioning is not enabled.</summary>
+    /// <summary>Returns the random part (the salt) of a new version ID, or 0 if versioning is not enabled.</summary>
     public static long NewSalt(BucketRecord bucket)
     {
         if (bucket.Versioning != VersioningState.Enabled)

@@ -25,7 +25,7 @@ internal enum S3BodyKind
 
 /// <summary>Describes a body for the OpenAPI document.</summary>
 /// <param name="Kind">None, raw bytes, XML, JSON or a form.</param>
-/// <param name="Root">Name of the XML root element; empty otherwise.</param>
+/// <param name="Root">The name of the root element of an XML body. Empty for other kinds.</param>
 internal sealed record S3Body(S3BodyKind Kind, string Root = "")
 {
     public static readonly S3Body None = new(S3BodyKind.None);
@@ -42,7 +42,10 @@ internal sealed record S3Body(S3BodyKind Kind, string Root = "")
 /// Declares an S3 operation. Routing, authorization, metrics, traces, events, auditing, the OpenAPI document and <c>docs/operations.md</c> are all
 /// derived from it.
 /// </summary>
-/// <param name="Name">The AWS operation name, also used for the class, metric tag, span and operationId.</param>
+/// <param name="Name">
+/// The AWS operation name, such as PutObject. It is also the handler's class name, the metric tag, the span name and the OpenAPI
+/// operationId.
+/// </param>
 internal sealed record S3OperationDefinition(string Name, string Method, S3Resource Resource)
 {
     /// <summary>One sentence for the OpenAPI document.</summary>
@@ -68,7 +71,8 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     public S3Body ResponseBody { get; init; } = S3Body.None;
 
     /// <summary>
-    /// The normal response status. It is 404 for an operation that reads an unsupported bucket configuration, because that configuration never exists.
+    /// The normal response status. It is 404 for operations such as GetBucketReplication, which read a configuration that the server does
+    /// not support and therefore never finds.
     /// </summary>
     public int SuccessStatus { get; init; } = 200;
 
@@ -76,7 +80,8 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     public string? Event { get; init; }
 
     /// <summary>
-    /// The S3 notification event name, if any. For removals, this is <c>s3:ObjectRemoved</c> without a suffix such as <c>:Delete</c>. See
+    /// The S3 notification event name, if any. Delete operations use just <c>s3:ObjectRemoved</c>, because the suffix (<c>:Delete</c> or
+    /// <c>:DeleteMarkerCreated</c>) is not known until the delete is committed. See
     /// https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-how-to-event-types-and-destinations.html
     /// </summary>
     public string? Notification { get; init; }
@@ -91,8 +96,8 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     public required Func<IncomingRequest, ImmutableArray<AccessRequirement>> Requirements { get; init; }
 
     /// <summary>
-    /// True if the operation is recorded in the audit log, which covers operations that create, delete or configure a bucket. Operations on
-    /// objects appear only in the access log.
+    /// True if the operation creates, deletes or configures a bucket. Such operations are recorded in the audit log. Operations on objects
+    /// appear only in the access log.
     /// </summary>
     public bool IsAudited => Method is not ("GET" or "HEAD") && Resource != S3Resource.Object && Notification is null;
 
@@ -101,13 +106,15 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
 
     public bool TakesBody => RequestBody.Kind != S3BodyKind.None;
 
-    /// <summary>True for a browser form upload, whose fields supply the headers and key.</summary>
+    /// <summary>True for a browser form upload, in which form fields supply the headers and the object key.</summary>
     public bool TakesForm => RequestBody.Kind == S3BodyKind.Form;
 
     /// <summary>Headers that require an additional permission on the same key or bucket.</summary>
     public ImmutableArray<HeaderAction> HeaderActions { get; init; } = [];
 
-    /// <summary>Whether policy conditions can depend on the request body, which must then be read before authorization.</summary>
+    /// <summary>
+    /// True if policy conditions can test values in the request body. If a policy applies, the body is then read before authorization.
+    /// </summary>
     public bool HasConditionsOnDocument { get; init; }
 
     /// <summary>True for the operations on multipart uploads.</summary>
@@ -127,7 +134,9 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
 
 /// <summary>A header that requires an additional permission.</summary>
 /// <param name="Action">The required IAM action.</param>
-/// <param name="ExemptValue">An optional header value that has no effect and so requires no permission.</param>
+/// <param name="ExemptValue">
+/// A header value that requires no permission because it has no effect, such as <c>false</c>. Null if there is none.
+/// </param>
 internal readonly record struct HeaderAction(string Header, string Action, string? ExemptValue = null)
 {
     /// <summary>Headers for CreateBucket: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html</summary>
@@ -171,34 +180,44 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     /// <summary>The target version, or null for the current version.</summary>
     public string? VersionId { get; init; }
 
-    /// <summary>True if the handler authorizes each key separately. The authorizer then only loads the bucket.</summary>
+    /// <summary>
+    /// True if the handler authorizes each object key itself, as DeleteObjects does. The authorizer then loads the bucket but does not
+    /// check this permission.
+    /// </summary>
     public bool IsPerKey { get; init; }
 
-    /// <summary>Whether the check is skipped on buckets without Object Lock.</summary>
+    /// <summary>True if the permission is required only in buckets that have Object Lock enabled.</summary>
     public bool RequiresObjectLock { get; init; }
 
     /// <summary>True if the permission is for setting an attribute, such as tags, on the object that is being created.</summary>
     public bool AppliesToNewObject { get; init; }
 
     /// <summary>
-    /// The key that the caller tried to access. It is set only by <see cref="Listing"/>, which checks whether the caller may learn that the
-    /// key exists. Null for an actual list request.
+    /// The key of the missing object, if this requirement was created by <see cref="Listing"/>. Null for all other requirements, including
+    /// those of real list requests.
     /// </summary>
     public string? ListedKey { get; init; }
 
-    /// <summary>The permission required to learn whether the key exists: ListBucket with the key as the prefix.</summary>
+    /// <summary>
+    /// The permission that the caller needs to be told that the object is missing: ListBucket, with the object's key as the prefix. A
+    /// caller without this permission gets AccessDenied instead.
+    /// </summary>
     public AccessRequirement Listing => new("s3:ListBucket", S3Resource.Bucket, AclPermission.Read, Bucket) { IsCopySource = IsCopySource, ListedKey = Key };
 
-    /// <summary>Requires a service-level permission, which every account root has.</summary>
+    /// <summary>Requires a service-level permission, which the root user of every account has.</summary>
     /// <param name="action">IAM action.</param>
-    /// <param name="bucket">The bucket name for the resource ARN, or null for all buckets. No bucket record is evaluated.</param>
+    /// <param name="bucket">
+    /// The bucket name for the resource ARN, or null for all buckets. The bucket's policy and ACL are not evaluated.
+    /// </param>
     public static AccessRequirement OnService(string action, string? bucket = null) => new(action, S3Resource.Service, Bucket: bucket);
 
     /// <summary>Requires a permission on the request's bucket.</summary>
     public static AccessRequirement OnBucket(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Bucket, permission, request.Bucket);
 
-    /// <summary>Requires a permission on the request's key, evaluated against the bucket without loading the object.</summary>
+    /// <summary>
+    /// Requires a permission on the request's object key. The check uses the bucket's owner and ACL, so the object is not loaded.
+    /// </summary>
     public static AccessRequirement OnKey(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Bucket, permission, request.Bucket, request.Key);
 

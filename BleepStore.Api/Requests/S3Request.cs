@@ -5,7 +5,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Requests;
 
-/// <summary>The input to a handler: an authenticated, authorized request and the records used to authorize it.</summary>
+/// <summary>
+/// The input to a handler: an authenticated, authorized request and the bucket and object records that were loaded to authorize it.
+/// </summary>
 internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition definition, AuthorizedRecords authorization)
 {
     public VerifiedRequest Verified { get; } = verified;
@@ -16,12 +18,15 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
 
     public Caller Caller => Verified.Caller;
 
-    /// <summary>The authorized bucket. Metadata writes use its ID so that they cannot affect a recreated bucket with the same name.</summary>
+    /// <summary>
+    /// The bucket for which the request was authorized. Metadata writes include this bucket's ID, so they cannot affect a different bucket
+    /// that is later created with the same name.
+    /// </summary>
     public BucketRecord Bucket => authorization.Bucket ?? throw new InvalidOperationException($"{Definition.Name} has no bucket.");
 
     public string Key => Incoming.Key ?? throw new InvalidOperationException($"{Definition.Name} has no object key.");
 
-    /// <summary>The authorized object, or null if it does not exist or was not loaded.</summary>
+    /// <summary>The object for which the request was authorized, or null if it does not exist or was not loaded.</summary>
     public ObjectRecord? Object => authorization.Object;
 
     /// <summary>Set instead of <see cref="Object"/> when the latest or requested version is a delete marker.</summary>
@@ -50,10 +55,10 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
 
     public Tenant Tenant => Tenant.Of(Caller, authorization.Bucket);
 
-    /// <summary>The canonical ID that owns resources created by this request.</summary>
+    /// <summary>The caller's canonical account ID, which is recorded as the owner of what the request creates.</summary>
     public string CallerId => IdOf(Caller);
 
-    /// <summary>If set, the request may overwrite or delete only objects owned by this account.</summary>
+    /// <summary>An account ID, or null. If set, the request may overwrite or delete only objects that the account owns.</summary>
     public string? RequiredOwnerId => authorization.RequiredOwnerId;
 
     /// <summary>The owner ID that AWS reports for anonymous uploads.</summary>
@@ -65,7 +70,10 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     /// <summary>A header, null when absent.</summary>
     public string? Header(string name) => Verified.Header(name);
 
-    /// <summary>Opens the body without reading it. The final read throws if its length or a digest does not match.</summary>
+    /// <summary>
+    /// Opens the body without reading it. The final read throws if the body's length or a digest differs from the value that the client
+    /// declared.
+    /// </summary>
     public RequestBody OpenBody(BodyRequirements requirements)
         => RequestBody.Open(Body is null ? Incoming : Incoming with { Body = Body }, Verified.Payload, requirements);
 
@@ -87,7 +95,7 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     public S3Query Query => Incoming.Query;
 }
 
-/// <summary>The records used to authorize a request.</summary>
+/// <summary>The bucket and object records that were loaded to authorize a request.</summary>
 internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Object, BucketRecord? SourceBucket, ObjectRecord? SourceObject)
 {
     /// <summary>The data of <see cref="Object"/>, if it is stored in the metadata database and was loaded.</summary>
@@ -103,16 +111,16 @@ internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Obj
     public ObjectRecord? SourceDeleteMarker { get; init; }
 
     /// <summary>
-    /// If set, the request may overwrite or delete only objects that this account owns. It is set to the caller's account ID when the
-    /// caller's write access comes only from the bucket ACL.
+    /// The caller's account ID if the caller's write access comes only from the bucket ACL; otherwise, null. If set, the request may
+    /// overwrite or delete only objects that the account owns.
     /// </summary>
     public string? RequiredOwnerId { get; init; }
 
     public static readonly AuthorizedRecords None = new(null, null, null, null);
 
     /// <summary>
-    /// Returns a copy with the target key's records. If the record, delete marker or owner ID argument is null, the corresponding property
-    /// keeps its value.
+    /// Returns a copy that holds the records of the request's own object (not the copy source). A null argument leaves its property
+    /// unchanged, except that <paramref name="inlineBody"/> is always assigned.
     /// </summary>
     public AuthorizedRecords WithTarget(ObjectRecord? record, ReadOnlyMemory<byte>? inlineBody, ObjectRecord? marker, string? requiredOwnerId) => this with
     {

@@ -4,8 +4,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Requests;
 
 /// <summary>
-/// A group of requests that share one rate limit and one share of the memory budget. All signed requests from an account belong to one
-/// tenant. Anonymous requests for that account's buckets belong to a second tenant, so that public traffic cannot use up the owner's share.
+/// A group of requests to which the same rate limits and the same memory limit apply. All signed requests from an account belong to one
+/// tenant. Anonymous requests for that account's buckets belong to a second tenant, so that public traffic does not count against the
+/// bucket owner's limits.
 /// </summary>
 /// <param name="AccountId">The caller's account or, for an anonymous request, the bucket's owner. Empty if there is neither.</param>
 internal readonly record struct Tenant(string AccountId, bool IsAnonymous = false)

@@ -4,7 +4,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.AccessLogs;
 
-/// <summary>The keys of log objects: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ServerLogs.html#server-log-keyname-format</summary>
+/// <summary>
+/// Builds the object keys of access logs. See
+/// https://docs.aws.amazon.com/AmazonS3/latest/userguide/ServerLogs.html#server-log-keyname-format
+/// </summary>
 internal static class AccessLogKey
 {
     /// <summary>Builds the key for a log object.</summary>

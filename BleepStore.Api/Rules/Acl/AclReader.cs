@@ -58,7 +58,7 @@ internal sealed class AclReader(IMetadataStore metadata, AclSettings? settings =
         return grants.Count == 0 ? null : new AccessControlList(ownerId, grants.ToImmutable());
     }
 
-    /// <summary>Parses an <c>AccessControlPolicy</c> document. The document cannot change the owner.</summary>
+    /// <summary>Parses an <c>AccessControlPolicy</c> document. The owner in the document must be <paramref name="ownerId"/>.</summary>
     public async ValueTask<AccessControlList> FromXmlAsync(ReadOnlyMemory<byte> document, string ownerId, CancellationToken cancellationToken)
     {
         try

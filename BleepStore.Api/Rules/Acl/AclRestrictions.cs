@@ -49,7 +49,10 @@ internal static class AclRestrictions
         return isBucketOwners ? CannedAcl.Private(request.Bucket.OwnerId) : requested ?? CannedAcl.Private(ownerId);
     }
 
-    /// <summary>Returns the effective ACL, which is full control for the bucket owner if ACLs are disabled.</summary>
+    /// <summary>
+    /// Returns <paramref name="acl"/>. If the bucket has ACLs disabled, instead returns an ACL that grants only the bucket owner full
+    /// control.
+    /// </summary>
     public static AccessControlList GetEffectiveAcl(BucketRecord bucket, AccessControlList acl)
         => BucketAccess.ForBucket(bucket).AreAclsDisabled ? CannedAcl.Private(bucket.OwnerId) : acl;
 

@@ -15,7 +15,7 @@ internal static class CannedAcl
     /// <summary>Expands a canned ACL into grants.</summary>
     /// <param name="name">Value of <c>x-amz-acl</c>.</param>
     /// <param name="ownerId">The owner of the bucket or object.</param>
-    /// <param name="bucketOwnerId">The bucket owner for an object ACL, or null for a bucket ACL.</param>
+    /// <param name="bucketOwnerId">The bucket's owner if the ACL is for an object. Null if the ACL is for a bucket.</param>
     /// <exception cref="S3Exception">InvalidArgument: no such canned ACL.</exception>
     public static AccessControlList Parse(string name, string ownerId, string? bucketOwnerId)
     {
@@ -42,7 +42,7 @@ internal static class CannedAcl
     private static AccessControlList Add(AccessControlList acl, params ImmutableArray<AclGrant> grants)
         => acl with { Grants = acl.Grants.AddRange(grants) };
 
-    // As in AWS, the bucket-owner ACLs are equivalent to private when applied to a bucket.
+    // As in AWS, bucket-owner-read and bucket-owner-full-control mean the same as "private" when they are applied to a bucket.
     private static AccessControlList ForBucketOwner(AccessControlList acl, string? bucketOwnerId, AclPermission permission)
         => bucketOwnerId is null || bucketOwnerId == acl.OwnerId
             ? acl

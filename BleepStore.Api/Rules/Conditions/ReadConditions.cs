@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Conditions;
 
 /// <summary>
-/// Evaluates read preconditions. If-Match takes precedence over If-Unmodified-Since, and If-None-Match over If-Modified-Since. Copies use the same
-/// headers with an <c>x-amz-copy-source-</c> prefix and report any failure as 412.
+/// Evaluates read preconditions. If-Match takes precedence over If-Unmodified-Since, and If-None-Match takes precedence over
+/// If-Modified-Since. Copies use the same headers with an <c>x-amz-copy-source-</c> prefix and report any failure as 412.
 /// </summary>
 internal static class ReadConditions
 {
@@ -20,7 +20,7 @@ internal static class ReadConditions
     public static S3Error? EvaluateCopy(Func<string, string?> header, ObjectRecord source, TimeProvider time)
         => Evaluate(header, "x-amz-copy-source-", source, S3Errors.PreconditionFailed, time);
 
-    /// <summary>Checks whether the list contains the object's ETag or <c>*</c>.</summary>
+    /// <summary>Checks whether a comma-separated list of ETags contains the object's ETag or <c>*</c>.</summary>
     public static bool Matches(string list, string eTag)
     {
         foreach (var item in list.Split(',', StringSplitOptions.TrimEntries))
@@ -77,7 +77,7 @@ internal static class ReadConditions
             : null;
     }
 
-    // Adds the name of the failed condition to the error, but only for a copy source, whose header names have a prefix. An ordinary read
-    // gets a 304 response, which has no body in which to report the condition.
+    // For a copy (the prefix is not empty), adds the name of the failed condition to the error. For an ordinary read, the error is a 304
+    // response, which has no body to hold the name.
     private static S3Error WithCondition(S3Error error, string prefix, string condition) => prefix.Length == 0 ? error : error.With("Condition", prefix + condition);
 }

@@ -20,7 +20,9 @@ internal static class WriteConditions
     /// Reads If-Match and If-None-Match. If the caller may overwrite only its own account's objects, adds that restriction to the
     /// condition.
     /// </summary>
-    /// <exception cref="S3Exception">501: a value that S3 does not implement for writes.</exception>
+    /// <exception cref="S3Exception">
+    /// NotImplemented if the request has a conditional header or value that S3 does not support for writes.
+    /// </exception>
     public static WriteCondition Read(S3Request request) => Read(request, isDelete: false);
 
     /// <summary>Reads the ETag, size and modification time preconditions of a delete.</summary>

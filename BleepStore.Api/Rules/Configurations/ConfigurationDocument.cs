@@ -9,7 +9,9 @@ namespace BleepStore.Api.Rules.Configurations;
 
 /// <summary>Parses, serializes and caches one type of bucket configuration. Each type has a single thread-safe instance.</summary>
 /// <typeparam name="T">The immutable parsed configuration.</typeparam>
-/// <param name="name">The subresource name. It is also the key under which the bucket record stores the document.</param>
+/// <param name="name">
+/// The subresource name, such as <c>cors</c>. It is also the document's key in <see cref="BucketRecord.Configurations"/>.
+/// </param>
 /// <param name="root">Name of the XML root element.</param>
 /// <param name="parse">Parses the document, throwing <see cref="S3Exception"/> if it is invalid.</param>
 /// <param name="write">Writes the root element's children in the same order as AWS.</param>
@@ -21,7 +23,7 @@ internal sealed class ConfigurationDocument<[DynamicallyAccessedMembers(Dynamica
     // does.
     private readonly ConditionalWeakTable<string, T> _compiled = [];
 
-    /// <summary>Query name of the subresource.</summary>
+    /// <summary>The name of the subresource's query parameter, such as <c>cors</c>.</summary>
     public string Name { get; } = name;
 
     /// <summary>A separate parser for the stored XML. Set it if the stored XML has more fields than the XML that clients send.</summary>

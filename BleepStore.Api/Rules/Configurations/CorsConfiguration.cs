@@ -52,8 +52,8 @@ internal sealed record CorsRule
     public long? MaxAgeSeconds { get; init; }
 
     /// <summary>
-    /// True to allow requests with browser credentials even if the rule allows every origin. Only a server-wide default rule can set this;
-    /// a bucket's own rules cannot.
+    /// True to let browsers send credentials, such as cookies, even if the allowed origin is <c>*</c>. Only a server-wide default rule can
+    /// set this property; a bucket's own rules cannot.
     /// </summary>
     public bool AlwaysAllowsCredentials { get; init; }
 
@@ -121,7 +121,7 @@ internal sealed record CorsRule
             throw XmlValues.Invalid($"AllowedHeader \"{allowed}\" contains invalid character.");
         }
 
-        // These names are echoed in response headers.
+        // Validate the ExposeHeader names, because the server copies them into a response header.
         if (ExposeHeaders.FirstOrDefault(name => !IsHeaderName(name)) is { } invalid)
         {
             throw XmlValues.Invalid($"ExposeHeader \"{invalid}\" contains invalid character.");

@@ -17,7 +17,9 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
     public static readonly ConfigurationDocument<EncryptionConfiguration> Document = new(
         "encryption", "ServerSideEncryptionConfiguration", Parse, Write);
 
-    /// <summary>The encryption type blocked for writes, <c>NONE</c> to allow all types, or null if unspecified.</summary>
+    /// <summary>
+    /// The encryption type that writes may not use: <c>SSE-C</c>, or <c>NONE</c> if no type is blocked. Null if unspecified.
+    /// </summary>
     public string? BlockedType { get; init; }
 
     /// <summary>Whether SSE-C writes are blocked.</summary>
@@ -30,7 +32,7 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
         var blocked = rule.Child("BlockedEncryptionTypes")?.Allow("EncryptionType").OneOf("EncryptionType", CustomerKeys, NoneBlocked);
         if (rule.Child("ApplyServerSideEncryptionByDefault")?.Allow("SSEAlgorithm", "KMSMasterKeyID") is not { } byDefault)
         {
-            // A rule that only blocks encryption types defaults to SSE-S3, as in AWS.
+            // As in AWS, if the rule has BlockedEncryptionTypes but no default encryption, the default is SSE-S3.
             return blocked is null ? throw XmlValues.Malformed() : new EncryptionConfiguration(Aes256, KeyId: null, rule.Flag("BucketKeyEnabled")) { BlockedType = blocked };
         }
 

@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Rules.Configurations;
 
 /// <summary>
-/// Parses a bucket configuration from a request body. If an implementation is registered as a service, it replaces the default parser,
-/// which follows AWS's rules.
+/// Parses a bucket configuration from a request body. The default parser follows AWS's rules. To replace it, register an implementation of
+/// this interface as a service.
 /// </summary>
 internal interface IConfigurationParser<out T>
 {

@@ -43,7 +43,8 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
 
     /// <summary>Parses the rules.</summary>
     /// <param name="isStrict">
-    /// False to also accept rules that only MinIO allows. Stored rules are always parsed this way, even if MinIO compatibility mode is off.
+    /// True to accept only rules that AWS allows. False to also accept MinIO's extensions. Stored rules are always parsed with false, even
+    /// if MinIO compatibility mode is off.
     /// </param>
     public static LifecycleConfiguration Parse(XmlNode node, bool isStrict)
     {

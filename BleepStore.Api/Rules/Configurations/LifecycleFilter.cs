@@ -33,7 +33,7 @@ internal sealed record LifecycleFilter
             && (SizeLessThan is null || record.Size < SizeLessThan)
             && (Tags.IsEmpty || Tags.All(record.Tags.Contains));
 
-    /// <summary>Matches by key only, for delete markers and multipart uploads.</summary>
+    /// <summary>Checks only the key prefix. Used for delete markers and multipart uploads.</summary>
     public bool MatchesKey(string key) => string.IsNullOrEmpty(Prefix) || key.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>Reads the filter or the prefix of a rule.</summary>

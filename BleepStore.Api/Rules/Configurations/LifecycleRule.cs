@@ -38,10 +38,16 @@ internal sealed record LifecycleRule
     /// <summary>The number of most recent noncurrent versions to retain regardless of age.</summary>
     public int? NewerNoncurrentVersions { get; init; }
 
-    /// <summary>MinIO only: whether <see cref="ExpirationDays"/> permanently deletes all versions of the key.</summary>
+    /// <summary>
+    /// MinIO extension. If true, all versions of the key are permanently deleted when the current version reaches
+    /// <see cref="ExpirationDays"/>.
+    /// </summary>
     public bool ExpiresAllVersions { get; init; }
 
-    /// <summary>MinIO only: days after which a current delete marker is permanently deleted together with all versions of its key.</summary>
+    /// <summary>
+    /// MinIO extension. When a key's latest version is a delete marker that is this many days old, the marker and all other versions of the
+    /// key are permanently deleted.
+    /// </summary>
     public int? MarkerExpirationDays { get; init; }
 
     /// <summary>Days after which an incomplete multipart upload is aborted.</summary>
@@ -49,8 +55,8 @@ internal sealed record LifecycleRule
 
     /// <summary>Parses a rule.</summary>
     /// <param name="isStrict">
-    /// False to validate the rule as MinIO does. MinIO has additional actions, does not limit NewerNoncurrentVersions to 100, and allows
-    /// that element without NoncurrentDays.
+    /// True to validate the rule as AWS does, or false to validate it as MinIO does. MinIO has additional actions. It also allows
+    /// NewerNoncurrentVersions to exceed 100 and to appear without NoncurrentDays.
     /// </param>
     public static LifecycleRule Parse(XmlNode node, bool isStrict)
     {

@@ -5,7 +5,7 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Rules.Configurations;
 
 /// <summary>A bucket's event notifications: https://docs.aws.amazon.com/AmazonS3/latest/userguide/EventNotifications.html</summary>
-/// <param name="Targets">Topics, queues and functions, in AWS response order.</param>
+/// <param name="Targets">The destinations, in the order in which AWS returns them: topics, then queues, then functions.</param>
 /// <param name="EventBridge">Whether the document contains an EventBridgeConfiguration element.</param>
 internal sealed record NotificationConfiguration(ImmutableArray<NotificationTarget> Targets, bool EventBridge)
 {

@@ -9,8 +9,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Configurations;
 
 /// <summary>A notification destination type: topic, queue or function.</summary>
-/// <param name="Element">Name of its element in the document.</param>
-/// <param name="ArnElement">Name of the element that holds its ARN.</param>
+/// <param name="Element">The name of the XML element for this destination type.</param>
+/// <param name="ArnElement">The name of the child element that holds the destination's ARN.</param>
 /// <param name="Service">The service component of the ARN.</param>
 /// <param name="Noun">The name used in error messages.</param>
 internal sealed record NotificationKind(string Element, string ArnElement, string Service, string Noun)
@@ -53,8 +53,8 @@ internal sealed record NotificationTarget
     public string? Suffix { get; init; }
 
     /// <summary>
-    /// If the destination has a MinIO ARN, this is the rule that selects and routes its events. Otherwise, it is null. The rule is stored
-    /// with the configuration but is not returned to clients.
+    /// The rule that selects and routes events for a destination with a MinIO ARN (<c>arn:minio:sqs:...</c>). Null for other destinations.
+    /// The rule is stored with the configuration but is not returned to clients.
     /// </summary>
     public EventRule? TranslatedRule { get; init; }
 
@@ -65,8 +65,8 @@ internal sealed record NotificationTarget
 
     /// <summary>Parses a destination.</summary>
     /// <param name="isStrict">
-    /// True to reject unsupported event names and to generate an ID if there is none. False to skip both steps and to read the stored
-    /// <see cref="TranslatedRule"/>, if any.
+    /// True to follow AWS's rules: reject unsupported event names and generate a missing ID. False for stored XML or a MinIO destination:
+    /// accept the event names and ID unchanged, and read <see cref="TranslatedRule"/> if it is present.
     /// </param>
     public static NotificationTarget Parse(XmlNode node, NotificationKind kind, bool isStrict)
     {
