@@ -15,7 +15,7 @@ internal sealed record WebsiteRedirect
     /// <summary>The target host, or null to use the request's host.</summary>
     public string? HostName { get; init; }
 
-    /// <summary>The replacement for the matched prefix, or null to keep it.</summary>
+    /// <summary>Replaces the key prefix that the routing rule matched. If null, the prefix is kept.</summary>
     public string? ReplaceKeyPrefixWith { get; init; }
 
     /// <summary>The replacement for the entire key, or null to keep it.</summary>

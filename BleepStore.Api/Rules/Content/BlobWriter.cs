@@ -65,8 +65,8 @@ internal sealed partial class BlobWriter(
     }
 
     /// <summary>
-    /// Checks whether the storage backend can copy the data itself. The source must be an unencrypted blob, and the copy must be too large
-    /// to store inline (in the metadata store).
+    /// Checks whether the storage backend can copy the data directly, with <see cref="CopyAsync"/>. The source must be an unencrypted blob,
+    /// and the copy must be too large to store inline (in the metadata store).
     /// </summary>
     public bool CanCopy(Segment source, long length)
         => source is { Kind: SegmentKind.Blob, KeySalt.IsEmpty: true } && length > inline.Bytes;
@@ -88,7 +88,10 @@ internal sealed partial class BlobWriter(
         }
     }
 
-    /// <summary>Commits the command that references <paramref name="content"/>. Deletes the blobs if the command was definitely not applied.</summary>
+    /// <summary>
+    /// Runs the metadata command that references <paramref name="content"/>. If the command was definitely not applied, deletes the
+    /// content's blobs.
+    /// </summary>
     public async ValueTask<WriteOutcome> CommitAsync(
         IMetadataStore metadata, MetadataCommand<WriteOutcome> command, WrittenContent content, CancellationToken cancellationToken)
     {
@@ -126,7 +129,7 @@ internal sealed partial class BlobWriter(
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Checks whether an exception guarantees that the command was not applied.</summary>
+    /// <summary>Checks whether an exception from a metadata command guarantees that the command was not applied.</summary>
     public static bool IsDefiniteFailure(Exception e)
         => e is OperationCanceledException or MetadataBusyException or MetadataFullException or MetadataUnavailableException { OutcomeUnknown: false };
 
@@ -169,8 +172,8 @@ internal sealed partial class BlobWriter(
 
     private async ValueTask<WrittenContent> ReadInlineAsync(Stream content, int length, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        // The source stream validates the body during its final read. That read returns no data, but it still needs a nonempty buffer. The
-        // checksum bytes at the end of this array are filled in later, so the final read can use them as its buffer.
+        // The source stream validates the body only when it is read to the end, so the loop reads until it gets 0 bytes. That last read
+        // still needs a nonempty buffer. The space reserved for the checksum at the end of this array provides it.
         var bytes = new byte[length + (dataKey is null ? 0 : EncryptedLayout.TagBytes) + InlineBody.ChecksumBytes];
         var filled = 0;
         while (await content.ReadAsync(bytes.AsMemory(filled), cancellationToken) is var count and > 0)

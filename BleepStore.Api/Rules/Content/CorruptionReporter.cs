@@ -9,7 +9,7 @@ internal sealed partial class CorruptionReporter(CorruptionCounters counts, ILog
     private const int MaxLoggedKey = 1024;
 
     /// <summary>Reports <paramref name="exception"/> if it indicates corruption.</summary>
-    /// <param name="bucket">Bucket of the object that was read.</param>
+    /// <param name="bucket">The bucket that contains the object being read.</param>
     /// <param name="key">The object key.</param>
     public void Report(Exception exception, string requestId, string? bucket, string? key)
     {

@@ -9,10 +9,10 @@ internal sealed class DigestingStream(Stream source, ChecksumAlgorithm algorithm
     private readonly Md5Digest _md5 = new();
     private readonly RunningChecksum _checksum = RunningChecksum.Create(algorithm);
 
-    /// <summary>MD5 of all bytes read. Called once, at the end.</summary>
+    /// <summary>Returns the MD5 of all bytes read. Call it only once, after the last read.</summary>
     public byte[] FinishMd5() => _md5.Finish();
 
-    /// <summary>Checksum of all bytes read. Called once, at the end.</summary>
+    /// <summary>Returns the checksum of all bytes read. Call it only once, after the last read.</summary>
     public byte[] FinishChecksum() => _checksum.Finish();
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

@@ -7,9 +7,11 @@ namespace BleepStore.Api.Rules.Content;
 /// Rejects writes when free space on the data or metadata file system falls below <c>storage.min_free</c>. Deletes, garbage collection and
 /// database checkpoints continue. Thread-safe.
 /// </summary>
-/// <param name="blobSpace">Measures blob storage. Total is null if unknown; both values are null if storage is unbounded.</param>
-/// <param name="metadataSpace">Measures metadata storage.</param>
-/// <param name="minFree">Bytes that must stay free; null for the larger of 1 GiB and 2% of each file system.</param>
+/// <param name="blobSpace">Measures the free and total space for object data. Both are null if the storage is unbounded.</param>
+/// <param name="metadataSpace">Measures the free and total space for metadata.</param>
+/// <param name="minFree">
+/// The bytes that must stay free on each file system. If null, the minimum is 1 GiB or 2% of the file system, whichever is larger.
+/// </param>
 /// <param name="time">The clock used to expire cached measurements.</param>
 internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> metadataSpace, long? minFree, TimeProvider time)
 {
@@ -20,7 +22,10 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
 
     private SpaceBudget? _budget;
 
-    /// <summary>Creates a guard for a store. Backends without a local path are limited only by their own capacity.</summary>
+    /// <summary>
+    /// Creates a guard for a store. The minimum free space does not apply to a backend that has no local path. Such a backend can be filled
+    /// to capacity.
+    /// </summary>
     public static FreeSpaceGuard Create(
         IObjectStorage storage, string? storagePath, IMetadataStore metadata, string? metadataPath, long? minFree, TimeProvider time)
         => new(
@@ -40,8 +45,8 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
             return true;
         }
 
-        // The cached estimate may be too low, because it also subtracts writes that later failed or were deleted. Measure the free space
-        // again before rejecting this write.
+        // The cached estimate may be too low, because it does not get back the space of writes that failed or of data that was deleted.
+        // Measure the free space again before rejecting this write.
         return Measure().TryReserve(bytes);
     }
 

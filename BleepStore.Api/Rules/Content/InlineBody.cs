@@ -6,8 +6,8 @@ namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
 /// The storage format of inline data, which is a small object or part kept in a metadata row. The row holds the data (encrypted or
-/// plaintext), followed by a 4-byte little-endian CRC-32C of the blob ID and data. With any metadata engine, the checksum detects a row
-/// that is corrupt or stored under the wrong ID.
+/// plaintext), followed by a 4-byte little-endian CRC-32C of the blob ID and data. The blob ID identifies the row. The checksum detects a
+/// row that is corrupt or stored under the wrong ID, regardless of which database holds the metadata.
 /// </summary>
 internal static class InlineBody
 {

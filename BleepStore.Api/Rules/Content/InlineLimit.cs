@@ -3,8 +3,8 @@ using BleepStore.Api.Rules.Encryption;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// The maximum size, before encryption, of a body that is stored inline (in the metadata store) instead of as a blob in the storage
-/// backend.
+/// The maximum plaintext size of an object or part that is stored inline, that is, in the metadata store. Larger ones are stored as blobs
+/// in the storage backend.
 /// </summary>
 internal sealed record InlineLimit(int Bytes)
 {

@@ -12,7 +12,10 @@ internal sealed record CopiedContent(WrittenContent Content, string ETag, Checks
 /// <param name="Target">The key that encrypts the copy, or null to store plaintext.</param>
 internal readonly record struct CopyKeys(DataKey? Source, DataKey? Target);
 
-/// <summary>Copies a range of an object. The source is always verified so that corrupt data never receives a new, valid checksum.</summary>
+/// <summary>
+/// Copies a range of an object. The source data is always verified against its stored checksums. Otherwise, a copy of corrupt data would
+/// get a new checksum and appear intact.
+/// </summary>
 internal sealed class ObjectCopier(ObjectReader reader, BlobWriter blobs)
 {
     /// <summary>Copies <paramref name="length"/> bytes from <paramref name="offset"/>.</summary>
@@ -23,7 +26,8 @@ internal sealed class ObjectCopier(ObjectReader reader, BlobWriter blobs)
         if (!isPart && keys.Target is null && length == source.Size && !source.HasForeignETag
             && FindReusableChecksum(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length))
         {
-            // The source is a single blob with known digests, so the backend can verify and copy it directly.
+            // The source is a single blob, and the copy can reuse its ETag and checksum. The storage backend can therefore verify and copy
+            // the blob directly.
             var copied = await blobs.CopyAsync(bucket, key, source.Segments[0], 0, length, isPart, cancellationToken);
             return new CopiedContent(copied, source.ETag, known);
         }

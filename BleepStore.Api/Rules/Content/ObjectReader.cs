@@ -9,7 +9,7 @@ namespace BleepStore.Api.Rules.Content;
 /// Opens a byte range of a single-part or multipart object as one stream. Object data consists of contiguous pieces called segments. Each
 /// segment is stored either as a blob in the storage backend or inline in the metadata store.
 /// </summary>
-/// <param name="keys">Supplies decryption keys for integrity checks, or null if keys are unavailable.</param>
+/// <param name="keys">Supplies decryption keys for integrity checks (scrub and fsck). Null if no keys are available.</param>
 internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage storage, ObjectKeys? keys = null)
 {
     private const int PartsPerPage = 100;
@@ -17,8 +17,8 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     private Func<UInt128, CancellationToken, ValueTask<ReadOnlyMemory<byte>?>>? _findInlineBody;
 
     /// <summary>
-    /// Returns a reader that gets inline data (object data stored in the metadata) from <paramref name="find"/>, for callers that load it
-    /// in batches.
+    /// Returns a reader that calls <paramref name="find"/> to get inline data instead of querying the metadata store. This lets the caller
+    /// load inline data in batches.
     /// </summary>
     public ObjectReader WithInlineBodiesFrom(Func<UInt128, CancellationToken, ValueTask<ReadOnlyMemory<byte>?>> find) => new(metadata, storage, keys) { _findInlineBody = find };
 
@@ -107,8 +107,8 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
             : await storage.OpenAsync(BlobWriter.ToBlob(segment), offset, length, cancellationToken) ?? throw MissingData(segment);
 
     /// <summary>
-    /// Returns the object's decryption key for an integrity check, or null if the object is unencrypted, uses SSE-C or has an unavailable
-    /// key.
+    /// Returns the object's decryption key for an integrity check. Returns null if the object is unencrypted, if it uses SSE-C, or if its
+    /// key is unavailable.
     /// </summary>
     /// <exception cref="InvalidDataException">The encryption record is corrupt.</exception>
     public ValueTask<DataKey?> FindServerManagedKeyAsync(EncryptionRecord? encryption, CancellationToken cancellationToken)

@@ -5,8 +5,8 @@ using BleepStore.Api.Requests;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// Reads the header in which earlier releases of <c>bleepstore import</c> send an object's original modification time. The header applies
-/// only to requests signed with the server's root credentials.
+/// Reads an object's original modification time from a request header. Earlier releases of <c>bleepstore import</c> send this header. The
+/// header applies only to requests signed with the server's root credentials.
 /// </summary>
 internal static class OriginalTime
 {

@@ -3,10 +3,11 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// Counts the blobs that this process may have stored but has neither committed to the metadata nor deleted. If the count is zero at shutdown,
-/// the process leaves no unreferenced blobs behind.
+/// Counts the pending blobs of this process. A blob (a stored piece of object data) is pending from the moment it may exist in the storage
+/// backend until it is either recorded in the metadata or deleted. If the count is zero at shutdown, the process leaves no unreferenced
+/// blobs behind.
 /// </summary>
-/// <param name="isTracked">False to count nothing, in which case <see cref="IsEmpty"/> is always false.</param>
+/// <param name="isTracked">Whether to track pending blobs. Without tracking, <see cref="IsEmpty"/> is always false.</param>
 internal sealed class PendingBlobs(bool isTracked)
 {
     private long _count;
@@ -14,8 +15,8 @@ internal sealed class PendingBlobs(bool isTracked)
     public bool IsEmpty => isTracked && Interlocked.Read(ref _count) == 0;
 
     /// <summary>
-    /// Writes a blob and counts it as pending once the content has been fully read. An abandoned upload is not
-    /// counted, because backends create no blob until they have read all the content.
+    /// Writes a blob and counts it as pending when the backend reaches the end of the content. An abandoned upload is not counted, because
+    /// backends create no blob until they have read all the content.
     /// </summary>
     public async ValueTask<StoredBlob> WriteAsync(IObjectStorage storage, BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
     {

@@ -11,7 +11,7 @@ namespace BleepStore.Api.Rules.Content;
 /// <summary>Determines when a write is acknowledged (<c>queue.consistency</c>).</summary>
 internal enum WriteMode
 {
-    /// <summary>Commit directly, then respond. Events are published afterward.</summary>
+    /// <summary>Commit the object's metadata without using the queue, then respond. Events are published after the commit.</summary>
     WriteThrough,
 
     /// <summary>Enqueue the write and respond after it commits.</summary>
@@ -31,7 +31,7 @@ internal sealed record WriteQueueSettings(WriteMode Mode);
 /// </summary>
 internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataStore metadata, BlobWriter blobs, EventIntents events, TimeProvider time, ILogger<WriteQueue> logger) : BackgroundService
 {
-    /// <summary>The response header that contains the task ID, which is used to look up the outcome of a queued write.</summary>
+    /// <summary>The response header that contains the task ID of a queued write. Clients use this ID to look up the outcome.</summary>
     public const string Header = "x-bleepstore-task-id";
 
     private const int IdLength = 16;
@@ -41,7 +41,9 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
     private readonly Channel<QueueItem> _queue = Channel.CreateBounded<QueueItem>(Capacity);
     private readonly ConcurrentDictionary<Task, bool> _pending = new();
 
-    /// <summary>Commits or enqueues an object. Returns a task ID if the write will complete asynchronously.</summary>
+    /// <summary>
+    /// Commits an object's metadata, either directly or through the queue. Returns a task ID if the write will complete asynchronously.
+    /// </summary>
     /// <param name="write">The command that references the data.</param>
     /// <param name="content">The object data.</param>
     /// <param name="canDefer">Whether the operation can respond with 202 Accepted.</param>
@@ -65,8 +67,8 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         }
         catch (IOException)
         {
-            // The write may have reached the persistent queue despite the error. Schedule it now to preserve the write order. If it were
-            // left for recovery, it could overwrite a newer write.
+            // The write may have reached the persistent queue despite the error. Schedule it now to preserve the write order. Otherwise, it
+            // would run only when the queue is recovered, such as after a restart, and could then overwrite a newer write.
             await ScheduleAsync(item);
             throw;
         }
@@ -79,7 +81,9 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
             : (await item.Completion.Task.WaitAsync(cancellationToken), null);
     }
 
-    /// <summary>Waits for all previously queued writes, because the next request may depend on them.</summary>
+    /// <summary>
+    /// Waits for all writes that this process has queued so far. Call it before handling a request that may depend on those writes.
+    /// </summary>
     public async ValueTask WaitForPendingAsync(CancellationToken cancellationToken)
     {
         if (settings.Mode != WriteMode.WriteThrough && !_pending.IsEmpty)
@@ -105,8 +109,8 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
     }
 
     /// <summary>
-    /// Applies writes left in the queue by other processes. If such a write is rejected, its data is left for the background cleanup of
-    /// unreferenced blobs.
+    /// Applies the writes that another process, such as an earlier run of the server, left in the queue. If such a write is rejected, its
+    /// data is left for the background cleanup of unreferenced blobs.
     /// </summary>
     public static async ValueTask RecoverAsync(IMetadataStore metadata, TimeProvider time, CancellationToken cancellationToken)
     {

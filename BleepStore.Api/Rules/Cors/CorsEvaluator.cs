@@ -10,7 +10,7 @@ namespace BleepStore.Api.Rules.Cors;
 /// <param name="Origins">Origin patterns with at most one wildcard each. Empty by default.</param>
 internal sealed record DefaultOrigins(ImmutableArray<string> Origins)
 {
-    /// <summary>A rule that replaces the one built from <see cref="Origins"/>.</summary>
+    /// <summary>The CORS rule to apply to those buckets. If null, a standard rule is built from <see cref="Origins"/>.</summary>
     public CorsRule? Rule { get; init; }
 }
 
@@ -47,7 +47,8 @@ internal sealed class CorsEvaluator(IMetadataStore metadata, DefaultOrigins defa
             return (S3Errors.BadRequest.WithMessage("Insufficient information. Origin request header needed."), null);
         }
 
-        // S3 rejects unknown methods before looking up the bucket, but rejects PATCH and OPTIONS afterward.
+        // Follow the order of checks in S3. An unknown method is rejected before the bucket lookup. PATCH and OPTIONS are also rejected,
+        // but only after the lookup.
         var method = request.Header(CorsRequest.MethodHeader) is { Length: > 0 } sent ? sent : null;
         if (method is not (null or "PATCH" or "OPTIONS") && !Methods.Contains(method))
         {

@@ -6,7 +6,7 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Rules.Cors;
 
 /// <summary>The CORS properties of a request.</summary>
-/// <param name="Origin">The page's origin.</param>
+/// <param name="Origin">The value of the Origin header.</param>
 /// <param name="Method">The request method, or Access-Control-Request-Method for a preflight.</param>
 /// <param name="Headers">The names in Access-Control-Request-Headers, if any.</param>
 internal sealed record CorsRequest(string Origin, string Method, ImmutableArray<string> Headers)

@@ -6,11 +6,11 @@ namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
 /// The random encryption key of an object or multipart upload. Each segment (a separately stored piece of the data) is encrypted with a
-/// subkey derived from this key, a salt and the blob ID. A second value, the key commitment, is derived together with the subkey and stored
-/// in the segment record. Checking the commitment detects a wrong key. Thread-safe.
+/// subkey derived from this key, a salt and the blob ID. The derivation also yields a check value, called the key commitment, which is
+/// stored in the segment's metadata. A wrong key is detected because it yields a different commitment. Thread-safe.
 /// </summary>
 /// <param name="key">32 random bytes.</param>
-/// <param name="eTagKey">The HMAC key that masks the MD5 in ETags, or null to use the MD5 directly.</param>
+/// <param name="eTagKey">The HMAC key for <see cref="ComputeETag"/>, or null to use the plain MD5 as the ETag.</param>
 internal sealed class DataKey(byte[] key, byte[]? eTagKey)
 {
     public const int SizeBytes = 32;
@@ -30,7 +30,10 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
     public string ComputeETag(ReadOnlySpan<byte> md5)
         => Convert.ToHexStringLower(eTagKey is null ? md5 : HMACSHA256.HashData(eTagKey, md5).AsSpan(0, Md5Bytes));
 
-    /// <summary>Creates a cipher for a new segment and the <c>KeySalt</c> value to store with it.</summary>
+    /// <summary>
+    /// Creates a cipher for a new segment. <paramref name="keySalt"/> receives the salt followed by the key commitment, and must be stored
+    /// in the segment's metadata.
+    /// </summary>
     public SegmentCipher CreateSegment(BlobId id, out ReadOnlyMemory<byte> keySalt)
     {
         var saltAndCommitment = new byte[SaltBytes + CommitmentBytes];

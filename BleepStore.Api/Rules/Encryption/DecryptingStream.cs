@@ -41,8 +41,8 @@ internal sealed class DecryptingStream : ReadOnlyStream
     }
 
     /// <summary>Opens a non-empty range.</summary>
-    /// <param name="source">The ciphertext for <see cref="StoredRange"/>. The stream takes ownership.</param>
-    /// <param name="cipher">The segment's cipher. The stream takes ownership.</param>
+    /// <param name="source">The ciphertext in the range that <see cref="StoredRange"/> returns. The new stream disposes it.</param>
+    /// <param name="cipher">The segment's cipher. The new stream disposes it.</param>
     /// <param name="plainLength">The plaintext length of the entire segment.</param>
     public static DecryptingStream Open(Stream source, SegmentCipher cipher, BlobId id, long plainLength, long offset, long length)
         => new(source, cipher, id, plainLength, offset, length);

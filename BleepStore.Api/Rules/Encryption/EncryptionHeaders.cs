@@ -87,7 +87,9 @@ internal static class EncryptionHeaders
         => Parse(field(CustomerAlgorithm), field(CustomerKeyValue), field(CustomerKeyMd5), isSecure);
 
     /// <summary>Parses the SSE-C key for a read, or returns null if there is none.</summary>
-    /// <exception cref="S3Exception">AccessDenied if the key's MD5 is missing, or an error from <see cref="ReadCustomerKey"/>.</exception>
+    /// <exception cref="S3Exception">
+    /// The key's MD5 is missing (AccessDenied), or <see cref="ReadCustomerKey"/> rejects the headers.
+    /// </exception>
     public static CustomerKey? ReadDecryptionKey(Func<string, string?> field, bool isSecure)
         => isSecure && field(CustomerAlgorithm) == SseS3 && field(CustomerKeyValue) is not null && field(CustomerKeyMd5) is null
             ? throw new S3Exception(S3Errors.AccessDenied.WithMessage(SseCMessagePrefix + "provide the client calculated MD5 of the secret key."))
@@ -100,7 +102,8 @@ internal static class EncryptionHeaders
 
     /// <summary>Rejects encryption headers that are valid only when creating an object.</summary>
     /// <param name="mayRepeat">
-    /// The upload's encryption settings. Headers that match them are accepted, because MinIO's mc resends them when it completes an upload.
+    /// The encryption settings of the multipart upload, if any. Headers that repeat these settings are accepted, because the MinIO client
+    /// (mc) sends them again with CompleteMultipartUpload.
     /// </param>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
     public static void RejectWriteHeaders(Func<string, string?> field, EncryptionRecord? mayRepeat = null)
@@ -215,7 +218,7 @@ internal static class EncryptionHeaders
         return Convert.TryFromBase64String(text, bytes, out var length) ? bytes[..length] : null;
     }
 
-    // The value appears in the error response, so it must never contain an encryption key.
+    // Never pass an encryption key as the value argument, because that argument appears in the error response.
     private static S3Exception InvalidArgument(string message, string name = Algorithm, string? value = null)
         => new(value is null ? S3Errors.Argument(name, message) : S3Errors.Argument(name, value, message));
 }

@@ -18,8 +18,8 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
         => ResolveRequest(request) is { } requested ? CreateAsync(requested, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
     /// <summary>
-    /// Selects the encryption for a copy. As in AWS, the source's settings are not inherited. If neither the request nor a default
-    /// specifies encryption, a copy of an encrypted source falls back to SSE-S3 instead of plaintext.
+    /// Selects the encryption for a copy. As in AWS, the source's settings are not inherited. However, a copy of an encrypted source is
+    /// never plaintext: it uses SSE-S3 if the request, the bucket and the server specify no encryption.
     /// </summary>
     /// <exception cref="S3Exception">The encryption parameters are invalid.</exception>
     public ValueTask<ObjectEncryption?> ForCopyAsync(S3Request request, ObjectRecord source, CancellationToken cancellationToken)
@@ -103,7 +103,7 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
         };
     }
 
-    // Only writes are blocked. Existing SSE-C objects remain readable.
+    // A bucket's encryption configuration can block SSE-C. The block applies only to writes, so existing SSE-C objects remain readable.
     private static void RejectBlocked(S3Request request, CustomerKey? customerKey)
     {
         if (customerKey is not null && EncryptionConfiguration.Document.Find(request.Bucket) is { BlocksCustomerKeys: true })

@@ -2,7 +2,9 @@ namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>Server-wide encryption settings.</summary>
 /// <param name="KmsKeys">The SSE-KMS keys.</param>
-/// <param name="EncryptsByDefault">Whether to use SSE-S3 when neither the request nor the bucket specifies encryption, as AWS does.</param>
+/// <param name="EncryptsByDefault">
+/// Whether to default to SSE-S3, as AWS does. The default applies if neither the request nor the bucket specifies encryption.
+/// </param>
 /// <param name="AllowsCustomerKeysOverHttp">Whether to accept SSE-C keys over unencrypted connections.</param>
 internal sealed record EncryptionSettings(KmsKeyRing KmsKeys, bool EncryptsByDefault, bool AllowsCustomerKeysOverHttp)
 {

@@ -5,10 +5,10 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
-/// Encrypts (wraps) an object's data key under a 32-byte wrapping key. The resulting envelope holds a salt, a commitment, the encrypted
-/// data key and an authentication tag. HKDF derives two values from the wrapping key and salt: the subkey that encrypts the data key, and
-/// the commitment. Checking the commitment detects a wrong wrapping key before decryption and ensures that only one key can open the
-/// envelope.
+/// Encrypts (wraps) an object's data key under a 32-byte wrapping key. The resulting envelope holds a salt, a commitment (a check value for
+/// the wrapping key), the encrypted data key and an authentication tag. HKDF derives two values from the wrapping key and salt: the subkey
+/// that encrypts the data key, and the commitment. Checking the commitment detects a wrong wrapping key before decryption and ensures that
+/// no other wrapping key can open the envelope.
 /// </summary>
 internal static class KeyEnvelope
 {
@@ -20,7 +20,8 @@ internal static class KeyEnvelope
 
     /// <summary>Wraps a data key.</summary>
     /// <param name="purpose">
-    /// The mode, key ID and context. This value is not stored in the envelope, so the caller must supply it again to unwrap the key.
+    /// The encryption mode, key ID and SSE-KMS encryption context, as encoded by <see cref="PurposeOf"/>. This value is not stored in the
+    /// envelope, so the caller must supply it again to unwrap the key.
     /// </param>
     public static byte[] Wrap(ReadOnlySpan<byte> wrappingKey, ReadOnlySpan<byte> dataKey, ReadOnlySpan<byte> purpose)
     {

@@ -30,7 +30,10 @@ internal sealed record EncryptionRequest(EncryptionMode Mode)
     public CustomerKey? CustomerKey { get; init; }
 }
 
-/// <summary>Generates, wraps and unwraps object data keys for all encryption modes.</summary>
+/// <summary>
+/// Generates, wraps (encrypts) and unwraps per-object data keys. The wrapping key depends on the mode: a key from <see cref="StoreKeys"/>
+/// (a store key) for SSE-S3, a KMS key for SSE-KMS, or the client's key for SSE-C.
+/// </summary>
 internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings settings)
 {
     /// <summary>The alias of the built-in SSE-KMS key.</summary>
@@ -72,10 +75,12 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         return KeyEnvelope.TryUnwrap(wrappingKey, record.WrappedKey.Span, purpose) is { } dataKey
             ? new DataKey(dataKey, DeriveETagKey(record.Mode, wrappingKey))
             : record.Mode == EncryptionMode.SseC ? null
-            : throw new InvalidDataException($"Failed to unwrap the data key: key {record.KeyId} does not match the key that wrapped it.");
+            : throw new InvalidDataException($"Failed to unwrap the data key: the current value of key {record.KeyId} differs from the value that was used to wrap the data key.");
     }
 
-    /// <summary>Unwraps a server-managed data key. Returns null for SSE-C or if the wrapping key is unavailable.</summary>
+    /// <summary>
+    /// Unwraps the data key of an SSE-S3 or SSE-KMS object. Returns null for SSE-C or if the wrapping key is unavailable.
+    /// </summary>
     /// <exception cref="InvalidDataException">The record is corrupt.</exception>
     public async ValueTask<DataKey?> FindServerManagedAsync(EncryptionRecord record, CancellationToken cancellationToken)
     {
@@ -90,8 +95,8 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
     }
 
     /// <summary>
-    /// Returns whether a KMS key ID names the built-in SSE-KMS key. That key is store key 1, the first of the wrapping keys that
-    /// <see cref="StoreKeys"/> keeps in metadata.
+    /// Returns whether a KMS key ID names the built-in SSE-KMS key. The built-in key is the store key with ID 1 (see
+    /// <see cref="StoreKeys"/>).
     /// </summary>
     public static bool IsManagedKey(string id) => id == ManagedKeyId || id.EndsWith(':' + ManagedKeyId, StringComparison.Ordinal);
 
@@ -108,8 +113,8 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
                 id.StartsWith("arn:", StringComparison.Ordinal) || Guid.TryParse(id, out _) ? $"Key '{id}' does not exist" : $"Invalid keyId '{id}'"));
         }
 
-        // An object's encryption record contains only the alias, so it does not say which store key was used. To keep such objects
-        // readable, the alias always maps to store key 1, even after newer store keys are added.
+        // An object that uses the built-in key records only the alias (alias/aws/s3), not the ID of a store key. To keep such objects
+        // readable, the alias must always map to store key 1, even if newer store keys are added.
         if (isNew)
         {
             await storeKeys.GetCurrentAsync(cancellationToken);

@@ -9,8 +9,8 @@ namespace BleepStore.Api.Rules.Encryption;
 
 /// <summary>
 /// Manages store keys, which encrypt (wrap) the per-object data keys of SSE-S3. Store keys are kept in the metadata store and are
-/// themselves wrapped by the root key (the server's master encryption key). Rotating the root key therefore does not rewrite objects. The
-/// first store key is created on demand. Thread-safe.
+/// themselves wrapped by the root key (the server's master encryption key). Rotating the root key therefore requires rewrapping the store
+/// keys, but not rewriting any object. The first store key is created on demand. Thread-safe.
 /// </summary>
 internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimeProvider time)
 {
@@ -59,6 +59,6 @@ internal sealed class StoreKeys(IMetadataStore metadata, RootKey rootKey, TimePr
         throw new InvalidDataException($"Cannot decrypt the object: store key {id} is missing from the metadata.");
     }
 
-    /// <summary>The context used when the root key wraps a store key.</summary>
+    /// <summary>Returns the context string that binds a wrapped store key to its ID. Unwrapping requires the same string.</summary>
     public static string ContextOf(int id) => string.Create(CultureInfo.InvariantCulture, $"store-key/{id}");
 }

@@ -6,7 +6,9 @@ namespace BleepStore.Api.Rules.Expiration;
 /// <summary>Pure functions that determine when lifecycle actions are due for object versions and uploads.</summary>
 internal static class LifecycleEvaluator
 {
-    /// <summary>Returns the current version's earliest expiration time and its rule, or null if no rule applies.</summary>
+    /// <summary>
+    /// Returns the earliest time at which a rule expires the current version, and that rule. Returns null if no rule applies.
+    /// </summary>
     public static (DateTimeOffset At, LifecycleRule Rule)? FindExpiration(
         LifecycleConfiguration configuration, ObjectRecord current, LifecycleCalendar calendar)
     {
@@ -25,7 +27,9 @@ internal static class LifecycleEvaluator
         return found;
     }
 
-    /// <summary>Returns an upload's earliest abort time and its rule, or null if no rule applies.</summary>
+    /// <summary>
+    /// Returns the earliest time at which a rule aborts a multipart upload, and that rule. Returns null if no rule applies.
+    /// </summary>
     public static (DateTimeOffset At, LifecycleRule Rule)? FindAbort(
         LifecycleConfiguration configuration, string key, DateTimeOffset initiatedAt, LifecycleCalendar calendar)
     {
@@ -43,8 +47,9 @@ internal static class LifecycleEvaluator
     }
 
     /// <summary>
-    /// Returns how many newer noncurrent versions must exist before this version is deleted. Returns null if no rule makes the version due
-    /// for deletion yet.
+    /// Finds the rules under which a noncurrent version is old enough to delete, and returns their smallest <c>NewerNoncurrentVersions</c>
+    /// value (0 if unset). The version may be deleted if at least that many newer noncurrent versions exist. Returns null if there is no
+    /// such rule.
     /// </summary>
     /// <param name="version">The noncurrent version or delete marker.</param>
     /// <param name="since">The time at which the version became noncurrent.</param>
@@ -63,7 +68,7 @@ internal static class LifecycleEvaluator
         return fewest;
     }
 
-    /// <summary>Checks whether a delete marker that is the only version of its key is due for removal.</summary>
+    /// <summary>Checks whether a delete marker is due for removal. The marker must be the only version of its key.</summary>
     public static bool IsMarkerDue(LifecycleConfiguration configuration, ObjectRecord marker, DateTimeOffset now, LifecycleCalendar calendar)
         => configuration.Rules.Any(rule => rule.IsEnabled
             && Matches(rule, marker)
@@ -71,7 +76,10 @@ internal static class LifecycleEvaluator
                 || (rule.ExpirationDays is { } days && now >= calendar.DueAt(marker.LastModified, days))
                 || now >= rule.ExpirationDate));
 
-    /// <summary>Checks whether one of MinIO's actions makes all versions of a key due for permanent deletion.</summary>
+    /// <summary>
+    /// Checks whether all versions of a key are due for permanent deletion. Only MinIO's lifecycle extensions
+    /// <c>ExpiredObjectAllVersions</c> and <c>DelMarkerExpiration</c> have this effect.
+    /// </summary>
     /// <param name="newest">The key's current version or delete marker.</param>
     public static bool AreAllVersionsDue(LifecycleConfiguration configuration, ObjectRecord newest, DateTimeOffset now, LifecycleCalendar calendar)
         => configuration.Rules.Any(rule => rule.IsEnabled

@@ -11,7 +11,9 @@ namespace BleepStore.Api.Rules.Expiration;
 internal static class LifecycleHeaders
 {
     /// <summary>Adds <c>x-amz-expiration</c> if a rule applies to the current version.</summary>
-    /// <param name="lastModified">The object's committed modification time.</param>
+    /// <param name="lastModified">
+    /// The modification time stored in the metadata. It overrides the time in <paramref name="current"/>.
+    /// </param>
     public static S3Response WithExpiration(this S3Response response, BucketRecord bucket, ObjectRecord current, DateTimeOffset lastModified)
         => LifecycleConfiguration.Document.Find(bucket) is { } rules
             && LifecycleEvaluator.FindExpiration(rules, current with { LastModified = lastModified }, LifecycleCalendar.Real) is var (at, rule)

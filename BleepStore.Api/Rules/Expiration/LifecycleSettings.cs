@@ -10,6 +10,6 @@ internal sealed record LifecycleSettings(bool IsEnabled, TimeSpan Day)
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromHours(1);
 
-    /// <summary>The delay between lifecycle passes, scaled to the configured day length.</summary>
+    /// <summary>The delay between lifecycle scans: 1/24 of <see cref="Day"/>, but at least 100 ms and at most one hour.</summary>
     public TimeSpan Interval => TimeSpan.FromTicks(Math.Clamp(Day.Ticks / 24, MinInterval.Ticks, MaxInterval.Ticks));
 }

@@ -6,7 +6,7 @@ namespace BleepStore.Api.Rules.Locks;
 /// <summary>
 /// Handles the governance retention bypass header. The permission check and the operation both read the header through this class, so a
 /// bypass cannot take effect without permission. On a bucket without Object Lock, the header is ignored instead of rejected, because
-/// cleanup scripts always send it.
+/// cleanup scripts send it for every bucket.
 /// </summary>
 internal static class GovernanceBypass
 {

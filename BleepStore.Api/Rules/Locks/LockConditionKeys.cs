@@ -7,9 +7,9 @@ using BleepStore.Api.Wire.Xml;
 namespace BleepStore.Api.Rules.Locks;
 
 /// <summary>
-/// Provides Object Lock condition keys for policies. Values come from the XML body for PutObjectRetention and PutObjectLegalHold, and from
-/// the headers for other requests. This class parses dates the same way as the operations do, so policies see every date that an operation
-/// would store.
+/// Provides Object Lock condition keys for policies. For PutObjectRetention and PutObjectLegalHold, the values come from the XML body. For
+/// other requests, they come from the headers. This class uses the same date parser as the S3 operations, so a client cannot evade a policy
+/// by choosing a different date format.
 /// </summary>
 internal static class LockConditionKeys
 {
@@ -33,7 +33,7 @@ internal static class LockConditionKeys
         };
     }
 
-    // The operation rejects malformed XML later.
+    // Returns null for malformed XML. The S3 operation rejects such a request later.
     private static string? FindElement(ReadOnlyMemory<byte> document, string root, string name)
     {
         try

@@ -20,8 +20,8 @@ internal static class LockHeaders
         => request.Header(Mode) is not null || request.Header(RetainUntil) is not null || request.Header(Hold) is not null;
 
     /// <summary>
-    /// Adds the retention and legal hold permissions that a write requires. ACLs cannot grant these permissions. If they could, any writer
-    /// could fill a bucket with undeletable objects. Presigned URL parameters count as headers.
+    /// Returns the permissions that a write requires. Setting a retention or legal hold, by header or by presigned URL parameter, requires
+    /// an additional permission. ACLs cannot grant that permission, because any writer could then fill a bucket with undeletable objects.
     /// </summary>
     public static ImmutableArray<AccessRequirement> GetRequirements(IncomingRequest request, AccessRequirement requirement)
     {

@@ -89,7 +89,7 @@ internal static class LockXml
         writer.End();
     }
 
-    // Treat unknown modes from newer releases as compliance mode, which cannot be bypassed.
+    // A newer release may have stored a mode that this release does not know. Report it as COMPLIANCE, the mode that cannot be bypassed.
     public static string Name(RetentionMode mode) => mode == RetentionMode.Governance ? "GOVERNANCE" : "COMPLIANCE";
 
     public static string Name(LegalHold hold) => hold == LegalHold.On ? "ON" : "OFF";

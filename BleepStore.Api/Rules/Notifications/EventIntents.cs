@@ -10,27 +10,32 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Rules.Notifications;
 
-/// <summary>The available event targets and the state of the event queue.</summary>
+/// <summary>The available event targets (destinations such as webhooks) and the state of the event queue.</summary>
 /// <param name="Names">The target names allowed in bucket notification configurations.</param>
 /// <param name="All">Returns the targets currently subscribed to all events.</param>
-/// <param name="Full">Returns the targets whose backlog is full. Writes that produce events for them must be rejected.</param>
+/// <param name="Full">
+/// Returns the targets whose backlog is full. A write must be rejected if it would produce an event for such a target.
+/// </param>
 /// <param name="OnCommitted">Signals that new events are available.</param>
 internal sealed record EventSubscribers(ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<ImmutableArray<string>> Full, Action<EventIntent> OnCommitted)
 {
     /// <summary>
-    /// Maps a target name to the accounts that may use the target. Each account is given by its ID or its account number. A target without
-    /// an entry is available to all accounts.
+    /// Maps a target name to the accounts that may use the target. Each account is identified by its canonical ID or its 12-digit account
+    /// number. A target without an entry is available to all accounts.
     /// </summary>
     public ImmutableDictionary<string, ImmutableArray<string>> Accounts { get; init; } = ImmutableDictionary<string, ImmutableArray<string>>.Empty;
 
-    /// <summary>Returns true if the account's buckets may send events to a target, given as a name or an <see cref="EventRoute"/>.</summary>
+    /// <summary>
+    /// Returns true if the account's buckets may send events to a target. <paramref name="route"/> is the target's name, optionally
+    /// followed by a slash and a configuration ID (see <see cref="EventRoute"/>).
+    /// </summary>
     public bool Allows(string route, string accountId)
         => Accounts.IsEmpty || !Accounts.TryGetValue(EventRoute.Parse(route).Target, out var allowed) || allowed.Any(account => AccountNumber.Identifies(account, accountId));
 }
 
 /// <summary>
-/// Selects the event targets for a pending change. The result is an intent: a description of the event and its targets, which is committed
-/// together with the change.
+/// Builds the event intent for a change that is about to be made, such as an object write. An intent describes an event and lists its
+/// targets. It is committed to the metadata store together with the change.
 /// </summary>
 internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider time, IEventDetails? details = null)
 {
@@ -59,7 +64,7 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
     }
 
     /// <summary>Builds the event for a server-initiated change, or returns null if there are no subscribers.</summary>
-    /// <param name="type">The BleepStore event type, if any.</param>
+    /// <param name="type">The event type in BleepStore's own event format, or null if the change has only an S3 event name.</param>
     /// <param name="notification">
     /// The S3 event name. For deletions, omit the last component (Delete or DeleteMarkerCreated), which is determined at commit time.
     /// </param>
@@ -75,12 +80,14 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
         }
     }
 
-    /// <summary>Builds the test event for the targets of a new configuration.</summary>
+    /// <summary>Builds the <c>s3:TestEvent</c> that is sent to the targets of a newly saved notification configuration.</summary>
     public EventIntent? ForTest(S3Request request, NotificationConfiguration configuration) => Create(type: null, S3EventRecord.TestEvent, bucket: null, RoutesOf(configuration, request.Bucket)) is not { } intent
         ? null
         : intent with { RequestId = request.Incoming.RequestId, BucketOwner = request.Bucket.OwnerId, Principal = request.CallerId };
 
-    /// <summary>Returns the destinations that are not configured on this server or not available to the bucket's owner.</summary>
+    /// <summary>
+    /// Returns the configuration's invalid targets: those that this server does not define, and those that the bucket's owner may not use.
+    /// </summary>
     public IEnumerable<NotificationTarget> FindUnknown(NotificationConfiguration configuration, BucketRecord bucket)
         => configuration.Targets.Where(target => !subscribers.Names.Contains(target.Name) || !subscribers.Allows(target.Name, bucket.OwnerId));
 
@@ -124,8 +131,8 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
     private static bool IsForAny(ImmutableArray<string> names, ImmutableArray<string> targets, ImmutableArray<EventRule> rules)
         => targets.Concat(rules.Select(rule => rule.Target)).Any(route => names.Any(name => EventRoute.IsFor(route, name)));
 
-    // Drops each rule whose target the bucket owner is not allowed to use. A stored configuration can contain such a rule if validation was
-    // skipped when it was saved. It can also contain one if the target's allowed accounts or the bucket's owner changed afterward.
+    // Drops each rule whose target the bucket owner is not allowed to use. Such a rule can exist if the configuration was saved without
+    // validation, or if the target's allowed accounts or the bucket's owner changed later.
     private ImmutableArray<EventRule> RulesOf(NotificationConfiguration configuration, BucketRecord bucket)
         => RulesOf(configuration).RemoveAll(rule => !subscribers.Allows(rule.Target, bucket.OwnerId));
 

@@ -3,10 +3,15 @@ using BleepStore.Api.Authentication.Signatures;
 
 namespace BleepStore.Api.Rules.Notifications;
 
-/// <summary>Supplies extra values to store with each event, for event formats other than AWS's. No implementation is registered by default.</summary>
+/// <summary>
+/// Supplies extra values to store with each event. Non-AWS event formats, such as MinIO's, need these values. No implementation is
+/// registered by default.
+/// </summary>
 internal interface IEventDetails
 {
-    /// <summary>Describes the request that causes an event. The result must not be empty, because an empty set is not stored.</summary>
+    /// <summary>
+    /// Describes the request that causes an event. Return at least one entry, because an empty dictionary is not stored with the event.
+    /// </summary>
     /// <param name="request">The request, or null for a change that the server makes itself.</param>
     ImmutableDictionary<string, string> Describe(VerifiedRequest? request);
 }

@@ -8,7 +8,9 @@ namespace BleepStore.Api.Rules.Quotas;
 /// <summary>A bucket with its quota and current usage.</summary>
 internal sealed record QuotaStatus(BucketRecord Bucket, BucketQuota Quota, BucketUsage Usage);
 
-/// <summary>Gets and sets bucket quotas. Only the operator may set a quota, but this class does not check permissions.</summary>
+/// <summary>
+/// Gets and sets bucket quotas. This class does not check permissions, so callers must ensure that only the server's operator sets a quota.
+/// </summary>
 internal sealed class BucketQuotas(IMetadataStore metadata, ReadOnlyMode readOnly, TimeProvider time)
 {
     /// <summary>Returns a bucket's quota and usage, or null if the bucket does not exist.</summary>
@@ -43,7 +45,10 @@ internal sealed class BucketQuotas(IMetadataStore metadata, ReadOnlyMode readOnl
         return (await metadata.ExecuteAsync(command, cancellationToken)).IsDone ? await FindAsync(name, cancellationToken) : null;
     }
 
-    /// <summary>Returns a bucket's usage. If the bucket has not been counted yet, counts it first, unless the server is read-only.</summary>
+    /// <summary>
+    /// Returns a bucket's usage. If the usage counters are incomplete, this method first scans the bucket to complete them. A read-only
+    /// server returns the incomplete counters instead.
+    /// </summary>
     public async ValueTask<BucketUsage> GetUsageAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
         var usage = await metadata.GetUsageAsync(bucket.BucketId, cancellationToken);

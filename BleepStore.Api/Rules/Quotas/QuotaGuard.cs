@@ -8,8 +8,8 @@ namespace BleepStore.Api.Rules.Quotas;
 
 /// <summary>
 /// Checks a write against its bucket's quota before any data is transferred. The check reserves nothing; the metadata command that commits
-/// the write makes the final decision. That command needs to know the bucket's usage, so this check also computes the usage if the bucket
-/// has not been counted yet. If the bucket has no quota, the check reads no metadata.
+/// the write makes the final decision. That command relies on the bucket's usage counters. If they are incomplete, as after an upgrade,
+/// this check scans the bucket to complete them. If the bucket has no quota, the check reads no metadata.
 /// </summary>
 internal sealed class QuotaGuard(IMetadataStore metadata, BucketQuotas quotas)
 {
@@ -24,7 +24,7 @@ internal sealed class QuotaGuard(IMetadataStore metadata, BucketQuotas quotas)
     public ValueTask<RemainingQuota> GetRemainingForObjectAsync(S3Request request, CancellationToken cancellationToken)
         => BucketQuota.Of(request.Bucket).IsUnlimited ? ValueTask.FromResult(RemainingQuota.Unlimited) : ReadRemainingForObjectAsync(request.Bucket, request.Key, cancellationToken);
 
-    /// <summary>Returns an error if a part of the given size does not fit.</summary>
+    /// <summary>Returns an error if a part of the given size would exceed the bucket's quota.</summary>
     public async ValueTask<S3Error?> CheckPartAsync(S3Request request, string uploadId, int number, long size, CancellationToken cancellationToken)
     {
         var remaining = await GetRemainingAsync(request.Bucket, cancellationToken);
