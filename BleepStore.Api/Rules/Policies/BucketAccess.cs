@@ -10,7 +10,9 @@ namespace BleepStore.Api.Rules.Policies;
 /// <param name="Ownership">The Object Ownership setting.</param>
 internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAccessBlock Block, ObjectOwnership Ownership)
 {
-    /// <summary>The subresource name. It is also the key under which the bucket record stores the policy.</summary>
+    /// <summary>
+    /// The name of the S3 <c>?policy</c> subresource. It is also the policy's key in <see cref="BucketRecord.Configurations"/>.
+    /// </summary>
     public const string PolicyName = "policy";
 
     /// <summary>The settings of an unconfigured bucket.</summary>

@@ -1,7 +1,7 @@
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Validates that a bucket policy's resources belong to the bucket and that the policy's actions and conditions apply to those resources.
+/// Validates a bucket policy. Its resources must belong to the bucket, and its actions and conditions must apply to those resources.
 /// </summary>
 internal static class BucketPolicyRules
 {

@@ -39,7 +39,10 @@ internal static class ConditionKey
         "s3:accesspointtag/",
     ];
 
-    /// <summary>Lowercases a condition key, preserving the case of any tag key after the slash.</summary>
+    /// <summary>
+    /// Lowercases a condition key up to the first slash. The tag name after the slash keeps its case, as in
+    /// <c>s3:existingobjecttag/Team</c>.
+    /// </summary>
     public static string Normalize(string key)
     {
         var slash = key.IndexOf('/', StringComparison.Ordinal);

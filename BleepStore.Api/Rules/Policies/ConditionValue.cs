@@ -145,7 +145,7 @@ internal sealed class ConditionValue
         return true;
     }
 
-    // Colons inside a variable or the sixth component are not separators.
+    // Splits at colons into at most six components. A colon inside a policy variable, such as ${aws:username}, is not a separator.
     private static string[] SplitArn(string text)
     {
         var parts = new List<string>(ArnParts);

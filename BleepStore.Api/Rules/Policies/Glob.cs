@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Matches wildcard patterns: <c>*</c> matches any sequence and <c>?</c> matches one character. A separate mask indicates which characters
-/// are wildcards, so a <c>*</c> or <c>?</c> in the value of a policy variable stays literal.
+/// Matches wildcard patterns: <c>*</c> matches any sequence and <c>?</c> matches one character. The caller marks which characters of the
+/// pattern are wildcards. This lets a <c>*</c> or <c>?</c> that comes from a policy variable be matched literally.
 /// </summary>
 internal static class Glob
 {

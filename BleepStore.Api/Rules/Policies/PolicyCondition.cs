@@ -27,8 +27,8 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
             };
         }
 
-        // Without ForAllValues or ForAnyValue, a negated condition must hold for every request value. Otherwise, a request could bypass the
-        // condition by adding a value.
+        // Without ForAllValues or ForAnyValue, a negated condition must hold for every request value. Otherwise, a request with a forbidden
+        // value could satisfy the condition by also sending a permitted value.
         var needsAll = Operator.Quantifier == Quantifier.ForAllValues || (Operator.Quantifier == Quantifier.None && Operator.IsNegated);
         foreach (var value in found)
         {

@@ -5,7 +5,7 @@ namespace BleepStore.Api.Rules.Policies;
 /// <summary>The policy type, which determines the required and allowed elements.</summary>
 internal enum PolicyKind
 {
-    /// <summary>A bucket policy, which specifies principals and resources in the bucket.</summary>
+    /// <summary>A bucket policy, which has a Principal element. Its resources must belong to the bucket.</summary>
     Bucket,
 
     /// <summary>A user, group or role policy, which has no Principal element.</summary>

@@ -171,7 +171,7 @@ internal static class PolicyParser
         };
     }
 
-    /// <summary>IAM treats an empty array as a missing element.</summary>
+    /// <summary>Checks for an empty array in an identity or session policy. IAM treats such an array as a missing element.</summary>
     private static bool IsEmptyArray(JsonElement element, PolicyValidator validator)
         => validator.Kind is PolicyKind.Identity or PolicyKind.Session && element.ValueKind == JsonValueKind.Array && element.GetArrayLength() == 0;
 

@@ -37,7 +37,7 @@ internal sealed class PolicyPattern
     public static PolicyPattern Compile(string source, bool withVariables, bool withWildcards, bool ignoreCase = false)
         => new(source, Split(source, withVariables, withWildcards), ignoreCase);
 
-    /// <summary>Matches the entire text. A pattern with an unresolved or multivalued variable never matches.</summary>
+    /// <summary>Matches the entire text. The match fails if a policy variable cannot be resolved or has more than one value.</summary>
     public bool Matches(ReadOnlySpan<char> text, IConditionKeys keys)
     {
         if (!HasVariables)

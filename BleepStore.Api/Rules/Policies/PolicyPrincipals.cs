@@ -14,10 +14,14 @@ internal enum PrincipalKind
     /// <summary>One user, role, or session, by ARN.</summary>
     Arn,
 
-    /// <summary>A user or role and its sessions, identified by the unique ID recorded when the policy was saved.</summary>
+    /// <summary>
+    /// A user or role, including its sessions. The entry holds the unique ID that the user or role had when the policy was saved.
+    /// </summary>
     Identity,
 
-    /// <summary>An AWS service that this server acts as, such as <c>logging.s3.amazonaws.com</c> for access log delivery.</summary>
+    /// <summary>
+    /// An AWS service principal. For example, this server acts as <c>logging.s3.amazonaws.com</c> when it delivers access logs.
+    /// </summary>
     Service,
 
     /// <summary>An identity provider.</summary>
@@ -30,7 +34,8 @@ internal enum PrincipalKind
 internal sealed record PolicyPrincipal(PrincipalKind Kind, string Name)
 {
     /// <summary>
-    /// Whether the name is a canonical ID, which must belong to an account in this store, rather than a 12-digit account ID.
+    /// Whether the name is a canonical user ID rather than a 12-digit account ID. A canonical user ID must belong to an account in this
+    /// store.
     /// </summary>
     public bool IsCanonicalId { get; init; }
 }
@@ -62,7 +67,8 @@ internal sealed record PolicyPrincipals(bool IsNegated, ImmutableArray<PolicyPri
             best = match > best ? match : best;
         }
 
-        // NotPrincipal exempts only direct matches. An account entry exempts the account root but not its users.
+        // NotPrincipal exempts a caller from the statement only on a direct match. For example, listing an account exempts the account
+        // root, but not the account's users.
         return !IsNegated ? best : best == PrincipalMatch.Direct ? PrincipalMatch.None : PrincipalMatch.Direct;
     }
 
@@ -94,8 +100,8 @@ internal sealed record PolicyCaller
     public string? IssuerArn { get; init; }
 
     /// <summary>
-    /// The unique ID of the user or role. For a session, this is the ID of the user or role that issued it. Null for account roots and
-    /// anonymous callers.
+    /// The unique ID of the user or role. For a session, this is the ID of the user or role that issued the session. Null for account roots
+    /// and anonymous callers.
     /// </summary>
     public string? IdentityId { get; init; }
 

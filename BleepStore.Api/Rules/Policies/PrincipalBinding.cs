@@ -10,8 +10,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Rules.Policies;
 
 /// <summary>
-/// Binds the users and roles in a saved policy to their unique IDs, as AWS does, so that a new identity with the same name does not inherit access.
-/// See https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_principal.html
+/// Binds the users and roles in a saved policy to their unique IDs, as AWS does. If a user or role is deleted and re-created with the same
+/// name, the new one therefore does not inherit access. See
+/// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_principal.html
 /// </summary>
 internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountDirectory accounts)
 {
@@ -19,7 +20,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
     /// <param name="text">The policy JSON.</param>
     /// <param name="policy">The parsed form of <paramref name="text"/>.</param>
     /// <exception cref="PolicyException">
-    /// The policy references an account, user or role that should be in this store but does not exist.
+    /// The policy names an unknown canonical user ID, or a user or role that does not exist in an account of this store.
     /// </exception>
     public async ValueTask<string> BindAsync(string text, PolicyDocument policy, CancellationToken cancellationToken)
     {
@@ -70,7 +71,7 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
         return displayNames.Count == 0 ? text : Replace(text, name => displayNames.GetValueOrDefault(name));
     }
 
-    /// <summary>Returns a stored policy as it was submitted, with ARNs even for deleted principals.</summary>
+    /// <summary>Converts a stored policy back to its submitted form, with ARNs even for deleted principals.</summary>
     public static string WithoutIds(string text) => Replace(text, name => TrySplit(name)?.Arn);
 
     /// <summary>Splits a bound principal into its unique ID and ARN. Returns null if it is not bound.</summary>

@@ -20,7 +20,7 @@ internal static class PublicPolicy
         "s3:x-amz-server-side-encryption-aws-kms-key-id",
     ];
 
-    /// <summary>Checks whether any statement allows all principals without a restricting condition that AWS recognizes.</summary>
+    /// <summary>Checks whether any statement allows all principals and has no condition that AWS counts as a restriction.</summary>
     public static bool IsPublic(PolicyDocument document) => document.Statements.Any(IsPublic);
 
     private static bool IsPublic(PolicyStatement statement)
@@ -29,7 +29,8 @@ internal static class PublicPolicy
             && (principals.IsNegated || principals.Entries.Any(entry => entry.Kind == PrincipalKind.Wildcard))
             && !statement.Conditions.Any(Restricts);
 
-    // A condition does not count as a restriction if it is negated, or if a request without the key would satisfy it.
+    // A negated condition is not a restriction. Neither is a condition that passes when the request lacks the condition key (IfExists or
+    // ForAllValues).
     private static bool Restricts(PolicyCondition condition)
     {
         var op = condition.Operator;
@@ -54,7 +55,7 @@ internal static class PublicPolicy
 
     private static bool IsFixed(string key, ConditionValue value) => key switch
     {
-        // The access point name may contain wildcards as long as the account is fixed.
+        // The account in the ARN must be fixed. The other components may contain wildcards, except in aws:SourceArn.
         "s3:dataaccesspointarn" or "aws:sourcearn" or "aws:principalarn" => value.Source.Split(':') is [_, _, _, _, { Length: > 0 } account, ..]
             && !account.AsSpan().ContainsAny('*', '?', '$') && (key != "aws:sourcearn" || value.IsFixed),
         "aws:userid" => value.IsFixed || (value.Source.EndsWith(":*", StringComparison.Ordinal) && !value.Source[..^2].AsSpan().ContainsAny('*', '?', '$')),

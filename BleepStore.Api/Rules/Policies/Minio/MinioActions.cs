@@ -9,7 +9,9 @@ internal sealed class MinioActions
 {
     private const string PutBucketPolicy = "s3:PutBucketPolicy";
 
-    /// <summary>Maps an AWS action to the action that MinIO checks for the same request, where the two differ.</summary>
+    /// <summary>
+    /// For some requests, MinIO checks a different action than AWS does. This table maps the AWS action to the MinIO action.
+    /// </summary>
     private static readonly FrozenDictionary<string, string> AuthorizedBy = new Dictionary<string, string>(StringComparer.Ordinal)
     {
         ["s3:GetObjectVersion"] = "s3:GetObject",
@@ -26,8 +28,8 @@ internal sealed class MinioActions
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
     /// <summary>
-    /// Actions that can expose data and that MinIO does not have. On MinIO, exposing data requires s3:PutBucketPolicy. A translated
-    /// statement therefore allows these actions only if it also allows s3:PutBucketPolicy.
+    /// AWS actions that can give others access to data. MinIO does not have these actions; sharing data on MinIO requires
+    /// s3:PutBucketPolicy. A translated statement therefore allows these actions only if it also allows s3:PutBucketPolicy.
     /// </summary>
     private static readonly FrozenSet<string> Sharing = FrozenSet.ToFrozenSet(
     [
@@ -38,7 +40,7 @@ internal sealed class MinioActions
     /// <summary>Actions that are valid in identity policies but not in bucket policies.</summary>
     private static readonly string[] IdentityOnly = ["s3:ListAllMyBuckets", "s3:ListenBucketNotification", "s3:ListenNotification"];
 
-    /// <summary>MinIO actions that need no AWS action of their own.</summary>
+    /// <summary>Valid MinIO actions that are not reported as unknown, even though they may have no AWS equivalent.</summary>
     private static readonly string[] WithoutEffect =
         ["s3:HeadBucket", "s3:ForceDeleteBucket", "s3:DeleteBucketCors", "s3:ResetBucketReplicationState", "s3:PutObjectFanOut", .. IdentityOnly];
 
@@ -62,10 +64,10 @@ internal sealed class MinioActions
         Unknown = [.. _patterns.Where(pattern => !S3Actions.All.Keys.Concat(WithoutEffect).Any(action => Matches(pattern, action))).Select(pattern => pattern.Source)];
     }
 
-    /// <summary>Actions that the statement covers only on MinIO.</summary>
+    /// <summary>Actions that the translation adds. The statement covers them on MinIO, but would not cover them under AWS rules.</summary>
     public IReadOnlyList<string> Added { get; }
 
-    /// <summary>Actions that the statement would cover only on AWS.</summary>
+    /// <summary>Actions that the translation leaves out. The statement would cover them under AWS rules, but does not on MinIO.</summary>
     public IReadOnlyList<string> Withheld { get; }
 
     /// <summary>Patterns that match no known action.</summary>
@@ -101,9 +103,9 @@ internal sealed class MinioActions
     {
         if (AuthorizedBy.TryGetValue(action, out var other))
         {
-            // A Deny statement can use NotAction to exempt an action such as s3:GetObject or s3:ListBucket. The version-specific form of
-            // that action is then exempt too. The exception is s3:DeleteObjectVersion, because MinIO checks separately whether that action
-            // is denied.
+            // On MinIO, a Deny with "NotAction": "s3:GetObject" exempts s3:GetObjectVersion as well. Most pairs in AuthorizedBy work this
+            // way. However, exempting s3:DeleteObject does not exempt s3:DeleteObjectVersion, because MinIO checks separately whether
+            // s3:DeleteObjectVersion is denied.
             return statement.Matches(other) || (statement.Matches(action) && (!statement.IsNotAction || action == "s3:DeleteObjectVersion"));
         }
 
@@ -116,8 +118,9 @@ internal sealed class MinioActions
     {
         if (AuthorizedBy.TryGetValue(action, out var other))
         {
-            // A bucket policy can be public. It therefore grants a version-specific action, such as s3:GetObjectVersion, only if the
-            // statement lists that action or a pattern that matches it.
+            // In an identity policy, allowing s3:GetObject also allows s3:GetObjectVersion, and likewise for the other pairs in
+            // AuthorizedBy. A bucket policy can be public, so it gets no such implied actions: the statement must also match
+            // s3:GetObjectVersion by name or by wildcard.
             var isListed = statement.Matches(action);
             return (isListed && action == "s3:ListBucketVersions") || (statement.Matches(other) && (isListed || !isBucketPolicy));
         }

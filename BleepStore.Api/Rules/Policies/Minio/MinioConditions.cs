@@ -7,7 +7,7 @@ namespace BleepStore.Api.Rules.Policies.Minio;
 /// <summary>Translates the conditions of a MinIO policy statement.</summary>
 internal static class MinioConditions
 {
-    /// <summary>Keys that MinIO sets to an empty string when the request has no value.</summary>
+    /// <summary>Condition keys that MinIO sets to an empty string when the request has no value.</summary>
     private static readonly FrozenSet<string> EmptyWhenMissing = FrozenSet.ToFrozenSet(["aws:referer", "aws:useragent", "aws:username", "s3:versionid"], StringComparer.Ordinal);
 
     private static readonly FrozenSet<string> Equivalent = FrozenSet.ToFrozenSet(
@@ -18,7 +18,10 @@ internal static class MinioConditions
 
     private static readonly string[] EquivalentPrefixes = ["s3:x-amz-", "s3:object-lock-", "s3:existingobjecttag/", "s3:requestobjecttag/"];
 
-    /// <summary>Returns the AWS condition block, the conditions that were left out of it, and whether any condition was rewritten.</summary>
+    /// <summary>
+    /// Translates conditions into an AWS <c>Condition</c> block. Also returns the unsupported conditions, which the block omits, and
+    /// whether any condition was rewritten.
+    /// </summary>
     /// <exception cref="PolicyException">An operator is invalid.</exception>
     public static (JsonObject Block, List<string> Unsupported, bool IsRewritten) Translate(ImmutableArray<MinioCondition> conditions, bool isAnonymousOnly)
     {

@@ -35,7 +35,7 @@ internal sealed class MinioPolicyTranslator
     /// <exception cref="PolicyException">The text is not a valid MinIO policy.</exception>
     public static MinioPolicyTranslation TranslateIdentityPolicy(string text) => new MinioPolicyTranslator(bucket: null).Translate(text);
 
-    /// <summary>Translates a bucket policy. The resources in the result refer to <paramref name="bucket"/>, as in the original.</summary>
+    /// <summary>Translates the bucket policy of <paramref name="bucket"/>. Its resources must belong to that bucket.</summary>
     /// <exception cref="PolicyException">The text is not a valid MinIO policy for this bucket.</exception>
     public static MinioPolicyTranslation TranslateBucketPolicy(string text, string bucket) => new MinioPolicyTranslator(bucket).Translate(text);
 
@@ -82,8 +82,8 @@ internal sealed class MinioPolicyTranslator
     {
         try
         {
-            // If a policy does not declare the current Version, MinIO still expands its policy variables, but AWS does not. Such a policy
-            // must be rewritten.
+            // AWS expands policy variables only if the policy declares Version 2012-10-17, whereas MinIO always expands them. A policy
+            // without that version must therefore be rewritten.
             var parsed = PolicyDocument.Parse(text, _bucket is null ? PolicyKind.Identity : PolicyKind.Bucket, _bucket);
             return parsed.IsCurrentVersion ? null : new PolicyException("The policy has no version.");
         }
@@ -97,7 +97,7 @@ internal sealed class MinioPolicyTranslator
     {
         if (_bucket is not null && !statement.IsForEveryone)
         {
-            Changed("Removed, because MinIO ignores a bucket policy statement that names a principal.");
+            Changed("Removed the statement, because MinIO ignores a bucket policy statement that names a principal.");
             return;
         }
 
@@ -109,7 +109,7 @@ internal sealed class MinioPolicyTranslator
         var (conditions, unsupported, isRewritten) = MinioConditions.Translate(statement.Conditions, isAnonymousOnly);
         if (unsupported.Count > 0)
         {
-            Lost($"Cannot evaluate {string.Join(", ", unsupported)}. " + (statement.IsDeny ? "The statement now denies access without that condition." : "The statement was removed."));
+            Lost($"Cannot evaluate the condition {string.Join(", ", unsupported)}. " + (statement.IsDeny ? "The condition was removed, so this Deny statement applies to more requests." : "The statement was removed."));
             if (!statement.IsDeny)
             {
                 return;
@@ -155,7 +155,7 @@ internal sealed class MinioPolicyTranslator
 
         if (kept.Count > 0 && !statement.Resources.SequenceEqual(["*"], StringComparer.Ordinal))
         {
-            Changed("Set the resource to *, because MinIO ignores the resource for these actions.");
+            Changed("Changed the resource to * for the admin: and sts: actions, because MinIO ignores the resource for them.");
         }
 
         if (_bucket is null && statement is { IsDeny: true, HasS3Actions: true } && statement.Matches("admin:CreateUser")
@@ -179,7 +179,7 @@ internal sealed class MinioPolicyTranslator
 
         if (actions.Added.Count > 0)
         {
-            Changed($"Added {string.Join(", ", actions.Added)}, which MinIO implies.");
+            Changed($"Added {string.Join(", ", actions.Added)}, which the statement covers implicitly on MinIO.");
         }
 
         if (actions.Withheld.Count > 0)
@@ -213,7 +213,7 @@ internal sealed class MinioPolicyTranslator
         if (statement is { IsDeny: true, IsNotResource: false } && !resources.Buckets.IsEmpty && statement.Matches("s3:PutBucketPolicy")
             && !(statement.Matches("s3:PutObjectAcl") && resources.CoversWholeBuckets))
         {
-            Changed("Also denied sharing objects through ACLs, which MinIO controls with s3:PutBucketPolicy.");
+            Changed("Added a Deny for sharing objects through ACLs, because denying s3:PutBucketPolicy prevents all sharing on MinIO.");
             var sharing = conditions.DeepClone().AsObject();
             MinioConditions.Require(sharing, "StringNotEquals", "s3:x-amz-acl", ["private", "bucket-owner-full-control"]);
             Write(statement, ["s3:PutObjectAcl", "s3:PutObjectVersionAcl"], "Resource", [.. resources.Buckets.Select(bucket => bucket + "/*")], sharing);

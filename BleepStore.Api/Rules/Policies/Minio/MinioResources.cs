@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Api.Rules.Policies.Minio;
 
 /// <summary>
-/// Translates the resources of a statement. For a bucket action, MinIO matches patterns against the bucket name followed by a slash. For a
-/// bucket named photos, <c>photos/*</c> therefore covers the bucket itself, but <c>photo?</c> does not.
+/// Translates the resources of a statement. For a bucket action, MinIO appends a slash to the bucket name before it matches the resource
+/// patterns. For example, the bucket photos becomes <c>photos/</c>, which matches the pattern <c>photos/*</c> but not <c>photo?</c>.
 /// </summary>
 internal sealed class MinioResources
 {
@@ -46,7 +46,9 @@ internal sealed class MinioResources
     /// <summary>Whether the bucket and object patterns can be combined in one statement without matching any additional bucket or object.</summary>
     public bool CanShareStatement { get; }
 
-    /// <summary>Whether the resources consist only of buckets together with all of their objects.</summary>
+    /// <summary>
+    /// Whether the resources cover only whole buckets, including every object. <c>photos/*</c> qualifies; <c>photos/2024/*</c> does not.
+    /// </summary>
     public bool CoversWholeBuckets { get; }
 
     private static string? FindBucketPattern(string resource)
