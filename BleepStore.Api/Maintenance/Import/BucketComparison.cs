@@ -121,7 +121,7 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
         [
             ("delete marker", record.IsDeleteMarker),
 
-            // This server lists times in whole seconds, as AWS does.
+            // BleepStore lists times in whole seconds, as AWS does.
             ("time", record.LastModified.ToUnixTimeSeconds()),
             ("ETag", record.ETag),
             ("data", Convert.ToHexString(hash.GetHashAndReset())),

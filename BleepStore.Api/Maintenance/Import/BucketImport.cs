@@ -3,8 +3,9 @@ using BleepStore.Api.Operations.Import;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>
-/// Imports one bucket. It first applies the bucket settings that protect data, then plans and copies each key, and applies the
-/// lifecycle rules last. Every step is atomic and can be repeated, so the command can be stopped at any point.
+/// Imports one bucket in three stages: it applies the bucket settings that protect data, copies the versions of each object key, and then
+/// applies the lifecycle rules, access logging and quota. Every individual write is atomic and can be repeated, so the import can be
+/// stopped at any point.
 /// </summary>
 internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteBucket source, TargetBucket target, SettingsResponse bucket)
 {
@@ -17,7 +18,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
     private bool _isIncomplete;
     private bool _hasUnconfirmedDeletions;
 
-    /// <summary>Copies the bucket, and returns the step that applies its remaining settings.</summary>
+    /// <summary>Copies the bucket. Returns a callback that applies the lifecycle rules, access logging and quota.</summary>
     public static async Task<Func<Task>> RunAsync(ImportRun run, BucketMapping mapping, CancellationToken cancellationToken)
     {
         // Write nothing to the target before verifying that the source can be read.
@@ -36,9 +37,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         var import = new BucketImport(run, mapping, source, target, await ApplyAsync(settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal), checkpoint: null));
         await import.CopyAsync(cancellationToken);
 
-        // A checkpoint tells later runs which versions were imported. When a version is missing from the target, this run may be unable to
-        // tell whether a user deleted the version there or it was never imported. Save no checkpoint in that case, because later runs would
-        // treat the version as imported and report success without copying it.
+        // A checkpoint tells later runs which versions were imported. Sometimes this run cannot tell why the target lacks a version: a user
+        // may have deleted it, or it may never have been imported. Save no checkpoint in that case. Otherwise, later runs would treat the
+        // version as imported and report success without copying it.
         await ApplyAsync([], import._hasUnconfirmedDeletions ? null : import._ledger.ToCheckpoint(scope));
         return async () =>
         {
@@ -46,7 +47,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             if (import._isIncomplete && settings.Documents.GetValueOrDefault(ImportedSetting.Lifecycle) is not null)
             {
                 late.Remove(ImportedSetting.Lifecycle);
-                run.Progress.NotPreserved(Subject("lifecycle rules"), "The rules are applied only after a run that copies every version.");
+                run.Progress.NotPreserved(Subject("lifecycle rules"), "Some versions were not copied or updated, so the rules were not applied. Fix those errors and run the import again.");
             }
 
             await ApplyAsync(late, checkpoint: null);
@@ -91,10 +92,11 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         if (source.HasAcls && !await MayReadAsync("acl"))
         {
             source.HasAcls = false;
-            run.Progress.NotPreserved($"bucket {source.Name}: object ACLs", "The credentials cannot read them, so all versions are private. Grant s3:GetObjectAcl and s3:GetObjectVersionAcl.");
+            run.Progress.NotPreserved($"bucket {source.Name}: object ACLs", "The credentials cannot read object ACLs, so all copies are private. Grant s3:GetObjectAcl and s3:GetObjectVersionAcl.");
         }
 
-        // One readable sample is enough. If access to an individual version is denied, that is reported when the version is copied.
+        // The permission counts as granted if the request succeeds for any sampled version. If the source denies access to another version,
+        // the error is reported when that version is copied.
         async Task<bool> MayReadAsync(string subresource) => versions.Count == 0
             || await versions.ToAsyncEnumerable().AnyAsync(async (version, token) => await source.MayReadAsync(version, subresource, token), cancellationToken);
     }
@@ -156,7 +158,10 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
     }
 
-    /// <summary>Returns true if the target has the version, or if the target had it until a user deleted or overwrote it there.</summary>
+    /// <summary>
+    /// Imports one version. Returns true if the target has the version afterward. Also returns true if a user appears to have deleted or
+    /// overwritten an earlier copy in the target.
+    /// </summary>
     private async Task<bool> ApplyVersionAsync(VersionPlan version, CancellationToken cancellationToken)
     {
         switch (version.State)
@@ -172,7 +177,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
                 return true;
             case VersionState.Occupied:
                 _isIncomplete = true;
-                _progress.NotCopied(Subject(version.Source), "The target has an object that this import did not write. Delete that object to import the source's object.");
+                _progress.NotCopied(Subject(version.Source), "The target already has a different object that this import did not write. Delete it from the target, then run the import again.");
                 return false;
             default:
                 return await TryCopyAsync(version, cancellationToken);
@@ -180,7 +185,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
     }
 
     /// <summary>
-    /// Returns true if the first pass should not copy a missing version, because a user may have deleted it from the target.
+    /// Returns true if the first pass should skip a version that the target lacks, because a user may have deleted it from the target.
     /// </summary>
     private bool IsSkipped(VersionPlan version) => version.State == VersionState.Missing && _ledger.Covers(version.Source) && !run.Options.RecopiesDeleted;
 
@@ -209,16 +214,20 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
         catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
         {
-            // The update failed, so the imported version may lack a lock or tag that protects it from a lifecycle rule. Mark the import as
+            // The update failed, so the copy may lack a lock or tag that would keep a lifecycle rule from deleting it. Mark the import as
             // incomplete, so that the lifecycle rules are not applied.
             _isIncomplete = true;
             _progress.NotPreserved(Subject(version.Source), $"The copy could not be brought up to date. {ImportRetries.Describe(e)}");
         }
     }
 
-    /// <summary>Handles an imported version that is missing from the source's listing. If the source confirms the deletion, reports or removes the copy.</summary>
+    /// <summary>
+    /// Handles an imported version that the source no longer lists. If the source confirms that the version was deleted, this method
+    /// reports the deletion and, with <c>--delete</c>, removes the copy from the target.
+    /// </summary>
     /// <param name="isComplete">
-    /// Whether the target has the key's other versions. If false, this version may be the only data that the target has for the key.
+    /// Whether the target has every version that the source lists for this object key. If false, the copy is kept, because it may be the
+    /// target's only data for the key.
     /// </param>
     private async Task ApplyDeletionAsync(StoredVersion stored, bool isComplete, CancellationToken cancellationToken)
     {
@@ -230,7 +239,7 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
                 return;
             }
 
-            var reasonToKeep = ImportMark.Parse(stored.Mark)?.Server != _origin.Server ? "It was imported from another address, so --delete does not remove it."
+            var reasonToKeep = ImportMark.Parse(stored.Mark)?.Server != _origin.Server ? "It was imported from a different source endpoint, so --delete does not remove it."
                 : !run.Options.Deletes ? "Use --delete to remove it."
                 : !isComplete ? "It is kept until the key's other versions are copied."
                 : null;

@@ -5,11 +5,12 @@ using BleepStore.Api.Operations.Import;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>
-/// Determines why a version is missing from the target: either it was deleted there ("locally"), or it was never imported. Instead of a
-/// record for each version, each run saves a checkpoint that summarizes the versions imported so far: their latest timestamp, their count
-/// and the sum of their hashes. A version that is older than the checkpoint was usually imported, but not always. Some servers timestamp an
-/// upload when it starts, so a slow upload can appear later with an old timestamp. To detect that case, the next run recomputes the count
-/// and the sum for all versions up to the checkpoint's timestamp.
+/// Determines why a source version is missing from the target: either a user deleted it from the target ("locally"), or it was never
+/// imported. The import keeps no list of imported versions. Instead, each run saves a checkpoint with three values: the newest timestamp of
+/// the imported versions, their count, and the sum of their hashes. A version dated at or before that timestamp was usually imported. The
+/// exception is a slow upload: some servers date an upload by its start, so it can appear after the run with an old timestamp. To detect
+/// such uploads, the next run recomputes the count and the sum for all versions up to the checkpoint's timestamp, and compares them with
+/// the checkpoint.
 /// </summary>
 internal sealed class ImportLedger(ImportCheckpoint? previous)
 {
@@ -23,19 +24,23 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     private Tally _covered;
 
     /// <summary>
-    /// True if the import skipped a version that the target lacks. It skips such a version when <see cref="Covers"/> returns true.
+    /// True if the import skipped a version that is missing from the target, because <see cref="Covers"/> indicates that an earlier run
+    /// imported it.
     /// </summary>
     public bool HasSkipped { get; set; }
 
     /// <summary>Whether the recomputed count and sum match the previous checkpoint. If so, every version that the checkpoint covers was imported.</summary>
     public bool IsConfirmed => _covered == new Tally(previous?.Count ?? 0, previous?.Sum ?? 0);
 
-    /// <summary>Whether the source has gained versions that are dated before the previous checkpoint. Such versions were never imported.</summary>
+    /// <summary>
+    /// Whether versions have appeared at the source since the previous run, but are dated before that run's checkpoint. Such versions were
+    /// never imported.
+    /// </summary>
     public bool HasLateVersions => _covered.Count > previous?.Count;
 
     /// <summary>
-    /// Returns true if a version was probably imported earlier. The previous checkpoint must be at least as new as the version, and
-    /// must not list the version as failed.
+    /// Returns true if an earlier run probably imported a version. That is the case if the version is dated at or before the previous
+    /// checkpoint's timestamp, and the checkpoint does not list the version as failed.
     /// </summary>
     public bool Covers(RemoteVersion version) => version.LastModified <= previous?.Through && !_failedBefore.Contains(DigestOf(version));
 

@@ -14,11 +14,11 @@ internal enum ImportCount
     /// <summary>Versions that were deleted at the source and still exist in the target.</summary>
     DeletedAtSource,
 
-    /// <summary>Versions that were deliberately overwritten or deleted in the target.</summary>
+    /// <summary>Imported versions that a user later overwrote or deleted in the target.</summary>
     KeptLocal,
     Compared,
 
-    /// <summary>Anything that makes the command exit with a failure.</summary>
+    /// <summary>Problems of any kind. If this count is not zero, the command fails.</summary>
     Failed,
 }
 
@@ -40,7 +40,7 @@ internal sealed class ImportProgress(TextWriter writer)
     /// <summary>Reports a version or bucket that is missing from the target.</summary>
     public void NotCopied(string subject, string reason) => Report(ImportCount.Failed, "not copied", subject, reason);
 
-    /// <summary>Reports a property or setting that differs from the source's.</summary>
+    /// <summary>Reports an object property or bucket setting that could not be copied from the source.</summary>
     public void NotPreserved(string subject, string reason) => Report(ImportCount.Failed, "not preserved", subject, reason);
 
     /// <summary>Prints a finding, and counts it unless <paramref name="count"/> is null.</summary>

@@ -13,14 +13,17 @@ internal sealed class ImportRetries(TimeProvider time)
     private const int MaxAttempts = 6;
     private const int MaxThrottledAttempts = 12;
 
-    // A server is considered down after this many consecutive steps have used up their retries. Later steps are not retried until a step succeeds.
+    // After this many consecutive steps have used up their retries, the server is assumed to be down. Each later step then gets only one
+    // attempt, until some step succeeds.
     private const int MaxExhaustedSteps = 32;
     private const int FirstDelayMilliseconds = 200;
     private const int MaxDelayMilliseconds = 10_000;
 
     private int _exhausted;
 
-    /// <summary>Returns whether an exception reports a failure of a server or of its data, as opposed to a bug or an interruption.</summary>
+    /// <summary>
+    /// Returns true if an exception means that a request failed or returned invalid data. Returns false for a bug or a canceled import.
+    /// </summary>
     public static bool IsFailure(Exception e, CancellationToken cancellationToken)
         => !cancellationToken.IsCancellationRequested
             && e is S3CallException or HttpRequestException or IOException or OperationCanceledException or InvalidDataException or XmlException or JsonException

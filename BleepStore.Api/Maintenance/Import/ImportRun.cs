@@ -3,14 +3,14 @@ using System.Threading.Channels;
 
 namespace BleepStore.Api.Maintenance.Import;
 
-/// <summary>A source bucket, or a prefix in it, and the bucket that receives it.</summary>
+/// <summary>Maps a source bucket, or a prefix in it, to a target bucket.</summary>
 /// <param name="IsTargetNamed">Whether the operator chose the target with <c>--to</c>.</param>
 internal sealed record BucketMapping(string Source, string Prefix, string Target, bool IsTargetNamed = false);
 
 /// <summary>The options of an import.</summary>
 /// <param name="Deletes">Whether to remove imported versions that were deleted at the source.</param>
-/// <param name="RecopiesDeleted">Whether to recopy versions that were deleted locally.</param>
-/// <param name="Parallelism">The number of keys in progress across all buckets.</param>
+/// <param name="RecopiesDeleted">Whether to copy an imported version again if a user deleted it from the target.</param>
+/// <param name="Parallelism">The maximum number of object keys that are processed at a time, across all buckets.</param>
 internal sealed record ImportOptions(bool IsDryRun, bool Deletes, bool RecopiesDeleted, int Parallelism);
 
 /// <summary>Imports or verifies a set of buckets in parallel. A failure in one bucket does not stop the others.</summary>
@@ -54,14 +54,17 @@ internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOpti
         var copied = new ConcurrentDictionary<BucketMapping, Func<Task>>();
         await ForEachBucketAsync(buckets, "not copied", async bucket => copied[bucket] = await BucketImport.RunAsync(this, bucket, cancellationToken), cancellationToken);
 
-        // Apply the remaining settings after all buckets exist, because access logging refers to another bucket.
+        // Apply the lifecycle rules, access logging and quotas after all buckets exist, because access logging can refer to another bucket.
         await ForEachBucketAsync(copied.Keys, "not preserved", bucket => copied[bucket](), cancellationToken);
     }
 
     public Task VerifyAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken)
         => ForEachBucketAsync(buckets, BucketComparison.NotCompared, bucket => BucketComparison.RunAsync(this, bucket, cancellationToken), cancellationToken);
 
-    /// <summary>Processes keys in parallel, within the limit that all buckets share. If the listing fails, the keys that it returned are still processed.</summary>
+    /// <summary>
+    /// Processes object keys in parallel. All buckets share one limit, <see cref="ImportOptions.Parallelism"/>. If listing fails partway,
+    /// the keys listed so far are still processed.
+    /// </summary>
     public async Task ForEachKeyAsync<T>(IAsyncEnumerable<T> keys, Func<T, Task> process, CancellationToken cancellationToken)
     {
         // The queue holds one page, so that the next page is listed while this one is processed.

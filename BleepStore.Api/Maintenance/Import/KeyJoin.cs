@@ -3,18 +3,23 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Import;
 
-/// <summary>The versions that one key has at the source and in the target, newest first.</summary>
-/// <param name="Source">Empty if the source's listing has not included the key so far. The key may still exist, because the listing can
-/// be out of order.</param>
+/// <summary>The versions that one object key has at the source and in the target, newest first.</summary>
+/// <param name="Source">
+/// The source's versions. An empty list does not prove that the source lacks the key: some servers list keys out of order, so the key may
+/// appear later.
+/// </param>
 internal sealed record KeyPair<TTarget>(string Key, List<RemoteVersion> Source, List<TTarget> Target);
 
-/// <summary>Pairs two listings by key while holding only one page of each.</summary>
+/// <summary>Joins the source and target listings by object key. Only one page of each listing is in memory at a time.</summary>
 internal static class KeyJoin
 {
     private const int LookupPageSize = 8;
 
-    /// <summary>Joins the listings. The target listing must be sorted. An out-of-order source key is looked up separately.</summary>
-    /// <param name="listTarget">Lists the target by prefix and page size.</param>
+    /// <summary>
+    /// Joins the listings. The target listing must be sorted. If the source lists a key out of order, a separate request looks up that key
+    /// in the target.
+    /// </summary>
+    /// <param name="listTarget">Lists the target's versions, given a prefix and a page size.</param>
     public static async IAsyncEnumerable<KeyPair<TTarget>> JoinAsync<TTarget>(
         IAsyncEnumerable<RemoteVersion> source,
         Func<string, int, IAsyncEnumerable<TTarget>> listTarget,

@@ -10,8 +10,8 @@ internal enum VersionState
     Missing,
 
     /// <summary>
-    /// The target has an outdated copy: either an older import of this version ID, or a copy that an earlier BleepStore release stored
-    /// under another ID.
+    /// The target has a copy that must be replaced. Either the source overwrote this version ID after it was imported, or an earlier
+    /// BleepStore release imported the version under a different ID.
     /// </summary>
     Outdated,
 
@@ -23,8 +23,8 @@ internal enum VersionState
 }
 
 /// <summary>The plan for one source version.</summary>
-/// <param name="Stored">The target's version, unless the state is <see cref="VersionState.Missing"/>.</param>
-/// <param name="Order">The version's position in the target's history.</param>
+/// <param name="Stored">The matching version in the target, or null if the state is <see cref="VersionState.Missing"/>.</param>
+/// <param name="Order">The value that sorts the version among its key's versions in the target. Higher is newer.</param>
 /// <param name="IsCurrent">Whether the version is the newest of its key in the target.</param>
 internal sealed record VersionPlan(RemoteVersion Source, VersionState State, StoredVersion? Stored, long Order, bool IsCurrent);
 
@@ -34,14 +34,17 @@ internal sealed record VersionPlan(RemoteVersion Source, VersionState State, Sto
 /// listing.</param>
 internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> Unlisted)
 {
-    // The spacing between the order values of versions with the same timestamp, so that other versions can be inserted between them.
+    // Versions with the same timestamp get order values this far apart, so that other versions can be inserted between them later.
     private const long Gap = 16;
 
-    /// <summary>Plans a key. Imported versions keep their order from the source and are interleaved with local versions by timestamp.</summary>
+    /// <summary>
+    /// Plans the import of one object key. Imported versions keep the order that they have at the source. Versions that clients wrote
+    /// directly to the target are placed among them by timestamp.
+    /// </summary>
     /// <param name="origin">Identifies the source.</param>
     /// <param name="clockLead">
-    /// How far the source's clock is ahead. It is subtracted from the source's timestamps when versions are ordered, so that an imported
-    /// version does not sort as newer than a later local write.
+    /// How far the source's clock is ahead of the local clock. This amount is subtracted from the source's timestamps when versions are
+    /// ordered. Otherwise, an imported version could sort as newer than a version that a client writes to the target afterward.
     /// </param>
     public static KeyPlan Create(KeyPair<StoredVersion> pair, ImportMark origin, DateTimeOffset now, TimeSpan clockLead)
     {
@@ -66,8 +69,9 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
             null => VersionState.Missing,
             _ when HasSameData(source, stored) && stored.LastModified == source.LastModified => VersionState.Present,
 
-            // This case does not compare timestamps. The target's version may have been restored from a backup of the source. A backup
-            // keeps more precise timestamps than a listing shows, so the two timestamps can differ.
+            // Ignore the timestamps if the version ID is not "null" and no import wrote the target's version. The target may have been
+            // restored from a backup of the source. A backup keeps more precise timestamps than a listing shows, so the same version can
+            // have two different timestamps.
             _ when HasSameData(source, stored) && source.VersionId != ObjectRecord.NullVersion && mark is null => VersionState.Present,
             _ when mark?.Bucket == origin.Bucket && mark.Server == origin.Server => VersionState.Outdated,
             _ => VersionState.Occupied,

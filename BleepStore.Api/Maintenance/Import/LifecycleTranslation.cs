@@ -15,8 +15,8 @@ internal static class LifecycleTranslation
 
     /// <summary>Translates a <c>LifecycleConfiguration</c> in place. Removes the actions and rules that have no equivalent.</summary>
     /// <param name="isMinioMode">Whether the target runs in the MinIO compatibility mode, which accepts MinIO's actions.</param>
-    /// <param name="lose">Receives a sentence for each removal.</param>
-    /// <param name="translate">Receives a sentence for each change that keeps the meaning.</param>
+    /// <param name="lose">Called with a message for each action or rule that is removed.</param>
+    /// <param name="translate">Called with a message for each rule that is rewritten in a supported form.</param>
     public static void Apply(XElement document, bool isMinioMode, Action<string> lose, Action<string> translate)
     {
         var rules = document.Elements("Rule").ToList();
@@ -27,7 +27,8 @@ internal static class LifecycleTranslation
         var usesFilters = rules.Exists(rule => rule.Element("Filter") is not null || rule.Element("Prefix") is null);
         foreach (var (index, rule) in rules.Index())
         {
-            // Give a rule without an ID a stable one. The target would generate a random ID, so the rule would appear changed in every run.
+            // If a rule has no ID, derive one from its position. Otherwise, the target would generate a random ID, and every later import
+            // would see the rule as changed.
             var id = rule.Text("ID") is { Length: > 0 } named ? named : string.Create(CultureInfo.InvariantCulture, $"rule-{index + 1}");
             rule.SetElementValue("ID", id);
             if (usesFilters)
@@ -74,7 +75,7 @@ internal static class LifecycleTranslation
         }
     }
 
-    // MinIO can limit the number of noncurrent versions without regard to their age.
+    // MinIO accepts a rule that limits only the number of noncurrent versions. AWS also requires NoncurrentDays of at least 1.
     private static void NormalizeNoncurrentDays(XElement rule, string id, bool isMinioMode, Action<string> translate)
     {
         if (rule.Element("NoncurrentVersionExpiration") is not { HasElements: true } noncurrent || noncurrent.Text("NoncurrentDays") is not (null or "0"))
@@ -100,7 +101,7 @@ internal static class LifecycleTranslation
         rule.Add(conditions.Count > 1 ? new XElement("Filter", new XElement("And", conditions)) : new XElement("Filter", conditions));
     }
 
-    // AWS allows only one kind of expiration in a rule.
+    // AWS does not allow ExpiredObjectDeleteMarker together with Days or Date, so move it to a separate rule.
     private static XElement? SplitMarkerExpiration(XElement rule, string id, Action<string> translate)
     {
         if (rule.Element("Expiration") is not { } expiration || expiration.Element("ExpiredObjectDeleteMarker") is not { } marker || expiration.Elements().Count() < 2)

@@ -10,7 +10,7 @@ internal sealed class RelayContent(HttpContent source, long size, CancellationTo
 {
     private const int BufferBytes = 256 << 10;
 
-    /// <summary>Reads a body to its end, and passes each chunk on.</summary>
+    /// <summary>Reads a body to its end, and passes each chunk to <paramref name="write"/>.</summary>
     /// <exception cref="IOException">The body's length differs from <paramref name="size"/>.</exception>
     public static async Task ReadAsync(HttpContent source, long size, Func<ReadOnlyMemory<byte>, ValueTask> write, CancellationTokenSource stall)
     {

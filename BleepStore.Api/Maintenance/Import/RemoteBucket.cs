@@ -25,13 +25,15 @@ internal sealed class RemoteBucket
 
     public RemoteListing Listing { get; }
 
-    /// <summary>The first few entries of the listing.</summary>
+    /// <summary>The first few versions in the bucket's listing. They are used to test permissions.</summary>
     public List<RemoteVersion> Samples { get; private set; } = [];
 
     /// <summary>Whether versions can have their own ACLs. If false, the ACL request for each version is skipped.</summary>
     public bool HasAcls { get; set; } = true;
 
-    /// <summary>Whether the server is MinIO. MinIO is recognized by its Server header, or by returning an ACL that has no owner.</summary>
+    /// <summary>
+    /// Whether the server is MinIO. It is assumed to be MinIO if the Server header says so, or if the bucket's ACL has an empty owner ID.
+    /// </summary>
     public bool IsMinio => Endpoint.IsMinio || _ownerId is "";
 
     /// <summary>Opens a bucket and verifies that it can be listed.</summary>
@@ -53,7 +55,10 @@ internal sealed class RemoteBucket
         return bucket;
     }
 
-    /// <summary>Returns a setting's document. Returns null if the setting is unset or the server does not support it.</summary>
+    /// <summary>
+    /// Returns a bucket setting as the XML or JSON that the server sent. Returns null if the setting is unset or the server does not
+    /// support it.
+    /// </summary>
     public async Task<string?> FindSettingAsync(string subresource, CancellationToken cancellationToken)
     {
         try
@@ -78,8 +83,8 @@ internal sealed class RemoteBucket
         var document = await FindSettingAsync("acl", cancellationToken) is { } text ? S3Documents.Parse(text) : null;
         _ownerId = document?.Element("Owner")?.Text("ID");
 
-        // A document without an owner is not a real ACL. MinIO always returns the same placeholder, and Garage returns the permissions of
-        // its access keys.
+        // A response with neither an owner nor a group grant is not a real ACL. For example, MinIO always returns the same placeholder, and
+        // Garage returns the permissions of its access keys.
         var isReal = !string.IsNullOrEmpty(_ownerId) || document?.Descendants("URI").Any() == true;
         HasAcls &= document is null || isReal;
         return document is not null && isReal ? ParseAcl(document) : null;
@@ -112,7 +117,7 @@ internal sealed class RemoteBucket
     }
 
     /// <summary>Describes a version, including its tags and ACL.</summary>
-    /// <param name="trustsTagCount">Whether to skip the request for tags if the headers report none.</param>
+    /// <param name="trustsTagCount">Whether to skip GetObjectTagging if <c>x-amz-tagging-count</c> is absent or zero.</param>
     public async Task<ObjectRecord> DescribeAsync(RemoteVersion version, RemoteHeaders? headers, bool trustsTagCount, CancellationToken cancellationToken)
     {
         var record = new ObjectRecord
@@ -146,8 +151,8 @@ internal sealed class RemoteBucket
     }
 
     /// <summary>
-    /// Returns whether the credentials can read a version's subresource. If they cannot, S3 silently omits the tag count or Object Lock
-    /// headers when the version is read.
+    /// Returns whether the credentials can read a subresource of a version, such as <c>tagging</c> or <c>retention</c>. Without that
+    /// permission, GetObject still succeeds, but it omits the tag count or the Object Lock headers.
     /// </summary>
     public async Task<bool> MayReadAsync(RemoteVersion version, string subresource, CancellationToken cancellationToken)
     {

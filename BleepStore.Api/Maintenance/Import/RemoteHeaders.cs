@@ -29,7 +29,10 @@ internal sealed class RemoteHeaders
 
     public long? Number(string name) => this[name] is { } text ? long.Parse(text, CultureInfo.InvariantCulture) : null;
 
-    /// <summary>Copies the properties that the headers describe into a record. Tags and the ACL require their own requests.</summary>
+    /// <summary>
+    /// Returns a copy of a record with the properties from these headers. Tags and the ACL are not included, because they require separate
+    /// requests.
+    /// </summary>
     /// <exception cref="InvalidDataException">The version has a lock or an encryption mode that cannot be represented.</exception>
     public ObjectRecord Describe(ObjectRecord version) => version with
     {

@@ -60,7 +60,8 @@ internal sealed class RemoteListing(S3Endpoint endpoint, ImportRetries retries, 
             : page.Text("NextContinuationToken") is { Length: > 0 } token ? (null, token)
             : (last?.Key, null);
 
-        // Some servers list delete markers separately from versions, or list a directory's entries in their own order.
+        // Some servers list delete markers separately from versions, or do not sort the keys within a directory. Regroup such a page by
+        // key, newest version first.
         if (versions.Zip(versions.Skip(1)).Any(pair => KeyOrder.Compare(pair.First.Key, pair.Second.Key) is var order && (order > 0 || (order == 0 && pair.Second.IsLatest))))
         {
             versions = [.. versions.GroupBy(version => version.Key, StringComparer.Ordinal)

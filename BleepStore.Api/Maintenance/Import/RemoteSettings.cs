@@ -9,7 +9,7 @@ using BleepStore.Api.Rules.Policies.Minio;
 
 namespace BleepStore.Api.Maintenance.Import;
 
-/// <summary>The settings of a bucket on any S3 server, translated to the forms that this server accepts.</summary>
+/// <summary>The settings of a bucket on any S3 server, translated to the forms that BleepStore accepts.</summary>
 /// <param name="isMinioMode">Whether the target runs in the MinIO compatibility mode.</param>
 internal sealed class RemoteSettings(bool isMinioMode)
 {
@@ -21,7 +21,10 @@ internal sealed class RemoteSettings(bool isMinioMode)
 
     private static readonly JsonSerializerOptions PolicyFormat = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Documents by setting name. The document is null if the setting is unset. A setting that could not be read has no entry.</summary>
+    /// <summary>
+    /// The content of each setting, by setting name. A null value means that the bucket does not have the setting. A setting that could not
+    /// be read has no entry.
+    /// </summary>
     public Dictionary<string, string?> Documents { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The settings, or parts of settings, that cannot be preserved.</summary>
@@ -36,7 +39,7 @@ internal sealed class RemoteSettings(bool isMinioMode)
     /// <summary>Whether the import failed to read one of the settings that can restrict public access.</summary>
     public bool IsRestricted => new[] { ImportedSetting.Block, ImportedSetting.Ownership, ImportedSetting.Policy }.Any(name => !Documents.ContainsKey(name));
 
-    /// <summary>Whether the bucket has Object Lock, or may have it.</summary>
+    /// <summary>True if the bucket has Object Lock enabled, or if its Object Lock setting could not be read.</summary>
     public bool MayHaveLocks => !Documents.TryGetValue(ImportedSetting.Lock, out var document) || document?.Contains("Enabled", StringComparison.Ordinal) == true;
 
     /// <summary>Reads all settings.</summary>
@@ -46,8 +49,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
     {
         var settings = new RemoteSettings(isMinioMode);
 
-        // A proxy can hide MinIO's Server header, but MinIO can also be recognized by the ACL that it returns. Read the ACL first, so that
-        // the server type is known for the other settings.
+        // Read the ACL first, because some other settings are translated differently for MinIO. The ACL identifies MinIO even if a proxy
+        // hides the Server header.
         foreach (var setting in ImportedSetting.All.Where(setting => setting.Name != ImportedSetting.Quota).OrderBy(setting => setting.Name != ImportedSetting.Acl))
         {
             await settings.TryAsync(setting.Title, async () => settings.Documents[setting.Name] = await settings.ReadAsync(bucket, setting, targetName, cancellationToken), cancellationToken);

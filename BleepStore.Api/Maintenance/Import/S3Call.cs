@@ -11,13 +11,13 @@ internal sealed record S3Call(HttpMethod Method, string? Bucket, string? Key, pa
     /// <summary>Additional headers, with lowercase names.</summary>
     public (string Name, string Value)[] Headers { get; init; } = [];
 
-    /// <summary>A body that the signature covers.</summary>
+    /// <summary>A buffered request body. Its hash is included in the request signature.</summary>
     public byte[]? Document { get; init; }
 
-    /// <summary>A streamed body, which the signature does not cover.</summary>
+    /// <summary>A streamed request body. It is sent as <c>UNSIGNED-PAYLOAD</c>.</summary>
     public HttpContent? Content { get; init; }
 
-    /// <summary>The path to request instead of the bucket and key, for an API other than S3.</summary>
+    /// <summary>A URL path that replaces <c>/bucket/key</c>. Used for non-S3 APIs, such as the MinIO admin API.</summary>
     public string? Path { get; init; }
 }
 
@@ -29,16 +29,16 @@ internal sealed class S3CallException(string server, HttpStatusCode status, stri
 
     public string Code { get; } = code;
 
-    /// <summary>The server's own explanation.</summary>
+    /// <summary>The error message from the response.</summary>
     public string Reason { get; } = message;
 
-    /// <summary>Whether the server does not implement the operation. Servers disagree on how to report that.</summary>
+    /// <summary>Whether the server does not implement the operation. Servers use different status and error codes for this.</summary>
     public bool IsUnsupported => Status is HttpStatusCode.NotImplemented or HttpStatusCode.MethodNotAllowed || Code is "NotImplemented" or "XNotImplemented";
 
     public bool IsThrottled => Status is HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests;
 }
 
-/// <summary>Parses the XML responses of S3 servers, which disagree on namespaces and may contain control characters.</summary>
+/// <summary>Parses the XML responses of S3 servers. Ignores XML namespaces, which vary by server, and accepts control characters.</summary>
 internal static class S3Documents
 {
     private const long MaxCharacters = 64L << 20;

@@ -10,8 +10,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Maintenance.Import;
 
 /// <summary>
-/// Signs and sends requests to an S3 server. An import cannot use the AWS SDK, which normalizes keys such as <c>a/../b</c> and rejects header
-/// values that S3 stores.
+/// Signs and sends requests to an S3 server. An import cannot use the AWS SDK, because the SDK normalizes object keys such as <c>a/../b</c>
+/// and rejects some header values that S3 accepts.
 /// </summary>
 /// <param name="name">The server's name in messages, such as "The source".</param>
 /// <param name="urlOf">Returns the server's URL for a region.</param>
@@ -34,7 +34,7 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
     private readonly ConcurrentDictionary<string, string> _regions = new(StringComparer.Ordinal);
     private Tuple<string, string, byte[]>? _signingKey;
 
-    /// <summary>Identifies the server across runs.</summary>
+    /// <summary>The server's base URL. Later imports use it to recognize the same server.</summary>
     public string Address { get; } = urlOf(region).GetLeftPart(UriPartial.Path).TrimEnd('/');
 
     /// <summary>How far the server's clock is ahead of the local clock, or zero if it is not ahead.</summary>

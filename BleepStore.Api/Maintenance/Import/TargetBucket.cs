@@ -7,7 +7,7 @@ using BleepStore.Api.Operations.Import;
 
 namespace BleepStore.Api.Maintenance.Import;
 
-/// <summary>The client side of <see cref="ImportProtocol"/> for one bucket.</summary>
+/// <summary>Sends the import's requests to one bucket on the target server, using <see cref="ImportProtocol"/>.</summary>
 internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, string name)
 {
     public string Name { get; } = name;
@@ -22,7 +22,7 @@ internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, s
         return (await ApplyAsync(probe, cancellationToken)).IsMinioMode;
     }
 
-    /// <summary>Lists versions by key, and newest first within each key.</summary>
+    /// <summary>Lists versions in object key order. The versions of each key are listed newest first.</summary>
     public async IAsyncEnumerable<StoredVersion> ListAsync(string prefix, int pageSize, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         for (var request = new ListRequest(prefix, null, null, pageSize); request is not null;)

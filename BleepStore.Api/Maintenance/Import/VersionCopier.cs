@@ -15,13 +15,13 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
 {
     private const int ParallelParts = 4;
 
-    // An object that is too large for one request is copied in parts. This is the part size if the source's own part boundaries cannot be
-    // used.
+    // An object that is too large for one request is copied in parts. The parts have this size unless the source's own part boundaries can
+    // be reused.
     private const long RangeBytes = 1L << 30;
 
     private readonly KmsKeyRing _kmsKeys = new([.. bucket.KmsKeys.Select(id => new KmsKey(id, []))]);
 
-    /// <summary>Copies a version, and returns a sentence for each property that was not preserved.</summary>
+    /// <summary>Copies a version, and returns a message for each property that was not preserved.</summary>
     public async Task<List<string>> CopyAsync(VersionPlan plan, CancellationToken cancellationToken)
     {
         var parts = plan.Source.ETag.Split('-') is [_, var suffix] && int.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
@@ -32,8 +32,8 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         return hasParts == false ? [.. losses, "The part boundaries were dropped, because the part numbers have gaps."] : losses;
     }
 
-    /// <summary>Compares a version that the target already has with the source, and applies any difference.</summary>
-    /// <returns>The action taken, and a sentence for each property that is not preserved.</returns>
+    /// <summary>Compares an existing copy in the target with the source version, and updates the copy if they differ.</summary>
+    /// <returns>The action taken, and a message for each property that is not preserved.</returns>
     public async Task<(ImportCount Result, List<string> Losses)> RefreshAsync(VersionPlan plan, bool isDryRun, CancellationToken cancellationToken)
     {
         var (request, losses) = await DescribeAsync(plan, cancellationToken);
@@ -43,9 +43,9 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
             return (ImportCount.Present, losses);
         }
 
-        // Copy the version again if its headers or encryption changed. A null version that has no ImportMark (the record of what an import
-        // wrote) is also copied again. Such a version was imported by an earlier BleepStore release, which did not preserve headers or
-        // encryption.
+        // Copy the version again if its headers or encryption changed at the source. Also copy it again if its version ID is "null" and it
+        // has no ImportMark (the record of what an import wrote). An earlier BleepStore release imported such versions without preserving
+        // their headers or encryption.
         if (stored is null ? plan.Source.VersionId == ObjectRecord.NullVersion : stored.Content != wanted.Content)
         {
             return (ImportCount.Copied, isDryRun ? losses : await CopyAsync(plan, cancellationToken));
@@ -101,7 +101,7 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
 
         if (headers?["x-amz-missing-meta"] is not null)
         {
-            losses.Add("The source cannot send some of the user metadata in headers.");
+            losses.Add("Some user metadata was dropped, because the source cannot send it in HTTP headers.");
         }
 
         if (headers?[EncryptionHeaders.Algorithm] == "aws:kms:dsse")
@@ -168,8 +168,8 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
     }
 
     /// <summary>
-    /// Returns whether the source's parts of the object are numbered 1 to <paramref name="parts"/>. Returns null if the source does not
-    /// serve individual parts.
+    /// Returns true if the object's parts at the source are numbered 1 to <paramref name="parts"/> without gaps. Returns null if the source
+    /// cannot read an object by part number.
     /// </summary>
     private async Task<bool?> HasPartsAsync(RemoteVersion version, int parts, CancellationToken cancellationToken)
     {
