@@ -8,7 +8,7 @@ namespace BleepStore.Api.Maintenance.Integrity;
 /// <summary>The JSON format of integrity checks (scrub and fsck) and their findings, shared by the admin API and <c>--json</c>.</summary>
 internal static class CheckJson
 {
-    // Escaping keeps each record on one line regardless of the object key.
+    // The encoder escapes line breaks in object keys, so each JSON record stays on one line.
     private static readonly JsonSerializerOptions OneLine = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -45,7 +45,10 @@ internal static class CheckJson
 
     public static string SnapshotLine(string name, string target) => Write(new SnapshotView("snapshot", name, target));
 
-    /// <summary>Updates the client's copy of a check from a server's <see cref="View"/> response, and reports any new findings.</summary>
+    /// <summary>
+    /// Updates the CLI's local <see cref="CheckRun"/> from the JSON status that the server returned (see <see cref="View"/>), and reports
+    /// any new findings.
+    /// </summary>
     public static void ApplyRemoteStatus(CheckRun run, JsonElement view, ref int reported)
     {
         foreach (var finding in view.GetProperty("findings").EnumerateArray().Skip(reported))

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The state of an integrity check (scrub or fsck).</summary>
+/// <summary>The state of an integrity check: scrub (verifies all object data) or fsck (compares metadata with storage).</summary>
 internal enum CheckState
 {
     Running,
@@ -16,7 +16,7 @@ internal enum CheckState
 /// <param name="onFinding">An optional callback invoked for each finding.</param>
 internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Finding>? onFinding = null)
 {
-    /// <summary>Findings beyond this limit are counted and reported, but not retained.</summary>
+    /// <summary>The number of findings kept in memory. Further findings are only counted and passed to the callback.</summary>
     public const int MaxRetainedFindings = 1000;
 
     private readonly Lock _lock = new();
@@ -35,7 +35,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 
     public DateTimeOffset StartedAt { get; } = startedAt;
 
-    /// <summary>Describes anything the check cannot verify, or null.</summary>
+    /// <summary>A description of what the check cannot verify, or null if it can verify everything.</summary>
     public string? Limitation { get; set; }
 
     /// <summary>The end time, or null while running.</summary>
@@ -134,7 +134,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
 /// <param name="Records">Objects and parts checked.</param>
 /// <param name="Blobs">Blobs and inline bodies (object data stored in the metadata) that were read, in full or in part.</param>
 /// <param name="BytesRead">Plaintext bytes verified.</param>
-/// <param name="Damaged">Unrepaired corruption findings.</param>
+/// <param name="Damaged">Findings of corruption that were not repaired.</param>
 /// <param name="Repaired">Findings that were repaired.</param>
 /// <param name="Orphans">Unreferenced blobs that remain in storage.</param>
 /// <param name="Skipped">Items skipped because of concurrent writes.</param>

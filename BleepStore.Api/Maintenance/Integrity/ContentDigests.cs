@@ -4,8 +4,11 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The digests recorded in the metadata. They detect a blob that is intact but has the wrong content.</summary>
-/// <param name="ETag">The hex MD5. Values in other formats are not compared.</param>
+/// <summary>
+/// The MD5 and checksum that the metadata records for an object or part. They detect a blob that passes its storage checksums but holds the
+/// wrong data.
+/// </summary>
+/// <param name="ETag">The expected MD5 in hex. If the value is not 32 characters long, the MD5 is not compared.</param>
 /// <param name="Checksum">The stored checksum; null for none.</param>
 internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
 {
@@ -14,7 +17,10 @@ internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
     /// <summary>The checksum algorithm to compute along with MD5. If no checksum is stored, the computed value is not used.</summary>
     public ChecksumAlgorithm Algorithm => Checksum is null ? ChecksumAlgorithm.Crc32 : (ChecksumAlgorithm)Checksum.Algorithm;
 
-    /// <summary>Returns the digests of an object that is stored in one segment (one piece of data), or null for other objects.</summary>
+    /// <summary>
+    /// Returns the digests of an object whose data is stored as a single piece (segment). Returns null for a multipart object or any other
+    /// number of segments.
+    /// </summary>
     public static ContentDigests? Of(ObjectRecord record)
         => record is { UploadId: null, Segments.Length: 1 }
             ? new ContentDigests(record.HasForeignETag ? "" : Md5Of(record.ETag, record.Encryption), record.Checksum)

@@ -6,14 +6,16 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Compares a bucket's stored object and byte counts with totals from a scan of its versions and uploads. The scan is not atomic, so a
-/// mismatch is reported only if no write occurred during the scan. If writes occur during every attempt, the bucket is skipped.
+/// Verifies a bucket's usage counters, such as its object count and total size, by scanning its versions and uploads. The scan is not
+/// atomic, so a mismatch is reported only if no write occurred during the scan. If a write occurred, the scan is repeated. After three such
+/// attempts, the bucket is skipped.
 /// </summary>
 internal sealed class CounterCheck(FsckScope scope)
 {
     private const int Attempts = 3;
 
-    // A write can become visible to queries just before PublishedSequence advances, so wait before concluding that no write occurred.
+    // Queries can see a write shortly before the store's change counter includes it. Wait this long before concluding that no write
+    // occurred.
     private static readonly TimeSpan PublishDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The totals of an empty bucket.</summary>
@@ -61,7 +63,8 @@ internal sealed class CounterCheck(FsckScope scope)
         }
     }
 
-    // The counters for noncurrent versions and uploads are compared only if they are complete, that is, if they cover the whole bucket.
+    // After an upgrade, restore or import, the counters for noncurrent versions and uploads can be incomplete. In that case, compare only
+    // the object and byte counts.
     private static bool Matches(BucketUsage counters, BucketUsage sum) => counters.IsComplete ? counters == sum : counters.Counters == sum.Counters;
 
     private async ValueTask<BucketUsage> SumAsync(BucketRecord bucket, CancellationToken cancellationToken)

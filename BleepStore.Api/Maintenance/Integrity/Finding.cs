@@ -3,10 +3,13 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Integrity;
 
-/// <summary>The kinds of findings. Their codes in <see cref="FindingCodes"/> must remain stable.</summary>
+/// <summary>
+/// The kinds of problems that an integrity check can find. A blob is a stored piece of object data. The names in <see cref="FindingCodes"/>
+/// appear in CLI and API output and must not change.
+/// </summary>
 internal enum FindingKind
 {
-    /// <summary>A referenced blob does not exist.</summary>
+    /// <summary>The metadata references a blob that does not exist.</summary>
     BlobMissing,
 
     /// <summary>A referenced blob fails its checksum, is truncated, or contains another blob's data.</summary>
@@ -37,21 +40,23 @@ internal enum FindingKind
     OwnerWrong,
 
     /// <summary>
-    /// A blob's owner row (see <see cref="OwnerMissing"/>) names an object or part that does not exist or does not use the blob. The
-    /// metadata of an object or part may have been lost.
+    /// A blob's owner row (see <see cref="OwnerMissing"/>) points to an object or part that is missing or does not use the blob. The
+    /// metadata of that object or part may have been lost.
     /// </summary>
     OwnerStray,
 
     /// <summary>An object's bucket does not exist.</summary>
     BucketMissing,
 
-    /// <summary>A bucket's counters do not match its objects. Repairable.</summary>
+    /// <summary>A bucket's usage counters, such as its object count, do not match its contents. Repairable.</summary>
     CountersWrong,
 
     /// <summary>A blob that the metadata does not reference. This is not corruption, and a repair does not delete the blob.</summary>
     BlobOrphan,
 
-    /// <summary>A blob is readable, but some of its shards are corrupt or missing and have not been repaired yet.</summary>
+    /// <summary>
+    /// A blob is readable, but some of its shards (erasure-coded pieces) are corrupt or missing and have not been repaired yet.
+    /// </summary>
     ShardDamaged,
 }
 
@@ -103,7 +108,7 @@ internal sealed record ObjectLocation(string? Bucket, string? Key, string? Versi
 /// <param name="Blob">The affected blob, if any.</param>
 internal sealed record Finding(FindingKind Kind, ObjectLocation Location, string Detail, BlobId? Blob = null, bool IsRepaired = false)
 {
-    /// <summary>True if user data is lost, corrupt or at risk. False for repaired findings and orphans.</summary>
+    /// <summary>True if user data is lost, corrupt or at risk. False for repaired findings and unreferenced blobs.</summary>
     public bool IsCorruption => !IsRepaired && Kind != FindingKind.BlobOrphan;
 
     /// <summary>True for object data errors; false for metadata errors.</summary>

@@ -7,16 +7,17 @@ namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>Options for an fsck run.</summary>
 /// <param name="Boot">
-/// The current boot (server run), or the next boot if no server is running. Unreferenced blobs from this boot may belong to in-flight
-/// writes.
+/// Identifies the current server run, from start to shutdown. If no server is running, it identifies the next run. A blob written during
+/// that server run is not reported as unreferenced, because its write may still be in progress.
 /// </param>
 /// <param name="IsDeep">Reads each blob in full instead of only its header and first and last bytes.</param>
 /// <param name="MayRepair">Applies repairs that cannot lose data. Requires exclusive access to the store.</param>
 internal sealed record FsckSettings(NodeBoot Boot, bool IsDeep = false, bool MayRepair = false);
 
 /// <summary>
-/// Checks metadata and storage for consistency in three phases: object and part records, owner rows (which map each blob to its record),
-/// and stored blobs. Ignores differences caused by concurrent writes and deletes.
+/// Checks that the metadata and the stored object data (blobs) are consistent. Three phases check the object and part records, the owner
+/// rows, and the blobs, in that order. An owner row maps a blob to its object or part. Differences caused by concurrent writes and deletes
+/// are ignored.
 /// </summary>
 internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, ObjectReader reader, ReaderRegistry readers, TimeProvider time)
 {
@@ -27,7 +28,7 @@ internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, Obje
         await new OwnerCheck(scope).RunAsync(cancellationToken);
         await new OrphanCheck(scope).RunAsync(cancellationToken);
 
-        // The phases above do not read every table, such as those for users and events.
+        // Verify the database as a whole, because the phases above skip some tables, such as those for users and events.
         await metadata.VerifyAsync(cancellationToken);
     }
 }
@@ -59,7 +60,8 @@ internal sealed class FsckScope(
     public SegmentProbe Probe { get; } = new(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), new Throttle(bytesPerSecond: 0, time));
 
     /// <summary>
-    /// Referenced blobs whose owner row, which maps the blob to its record, is missing or incorrect. Later phases skip these blobs.
+    /// The blobs for which the first phase found a missing or incorrect owner row (the row that maps a blob to its object or part). Later
+    /// phases skip these blobs.
     /// </summary>
     public HashSet<UInt128> Disputed { get; } = [];
 

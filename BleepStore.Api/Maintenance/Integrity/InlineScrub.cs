@@ -6,8 +6,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Verifies inline bodies (object data stored in the metadata). They are not in the blob index that <see cref="Scrubber"/> follows, so this
-/// class finds them by scanning the object and part records.
+/// Verifies inline bodies (object data stored in the metadata). <see cref="Scrubber"/> finds all other data through the index of blobs.
+/// Inline bodies are not in that index, so this class scans the object and part records to find them.
 /// </summary>
 internal sealed class InlineScrub(IMetadataStore metadata, StoreScanner scanner, SegmentProbe probe, bool withChecksums, CheckRun run)
 {

@@ -8,7 +8,7 @@ namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
 /// Runs integrity checks in a running server: scrub, which verifies all object data, and fsck, which compares metadata with storage. At
-/// most one of each runs at a time. A stopped scrub resumes from its checkpoint.
+/// most one of each runs at a time. If a scrub is stopped, the next scrub resumes where it left off.
 /// </summary>
 internal sealed partial class IntegrityChecks : IHealthCondition
 {
@@ -49,7 +49,9 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
     public ScrubProgress Progress { get; }
 
-    /// <summary>True if a scrub covers only this node's shards, so that every node must run its own.</summary>
+    /// <summary>
+    /// True if the store uses a disk pool. A scrub then verifies only the data on this node's disks, so every node must run its own scrub.
+    /// </summary>
     public bool IsScrubPerNode => _pool is not null;
 
     /// <summary>The time of the last complete scrub, if known.</summary>
@@ -62,15 +64,17 @@ internal sealed partial class IntegrityChecks : IHealthCondition
 
     private long Errors => Enum.GetValues<CorruptionSource>().Sum(_corruption.GetCount);
 
-    /// <summary>Reports corrupt or missing object data until a complete scrub finds none.</summary>
+    /// <summary>
+    /// Returns a problem if corrupt or missing object data has been found. The problem clears after a complete scrub finds no such data.
+    /// </summary>
     public string? FindProblem() => Errors > Interlocked.Read(ref _clearedErrors)
         ? "Object data is corrupt or missing; the log names the objects. Restore or delete them, then run POST /admin/scrub to clear this status."
         : null;
 
     /// <summary>Starts a scrub. Returns null if one is already running.</summary>
     /// <param name="bytesPerSecond">The read rate limit, or 0 for unlimited.</param>
-    /// <param name="withChecksums">True to compare MD5 and stored checksum too.</param>
-    /// <param name="fromStart">Ignores the checkpoint of a stopped scrub.</param>
+    /// <param name="withChecksums">True to also compare the data with the MD5 and S3 checksum in the metadata.</param>
+    /// <param name="fromStart">True to start from the beginning instead of resuming a stopped scrub.</param>
     public CheckRun? TryStartScrub(long bytesPerSecond, bool withChecksums, bool fromStart) => Scrub.TryStart(async (run, cancellationToken) =>
     {
         var settings = new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value);

@@ -7,9 +7,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Loads the rows that an integrity check needs for a page of records. The lookups run concurrently, so a remote database combines them
-/// into a few requests. A loaded row is returned only once. Any other lookup goes to the database. With an embedded database, this
-/// class loads nothing in advance.
+/// Prefetches the metadata rows that an integrity check needs for a page of objects or uploads. The lookups run concurrently, so that they
+/// can be batched into a few requests to a remote database. Each prefetched row serves one lookup and is then discarded. A lookup that
+/// finds no prefetched row queries the database. Nothing is prefetched from an embedded database.
 /// </summary>
 /// <param name="isFsck">True to also load the rows that only fsck uses: blob owners, current objects and manifests.</param>
 internal sealed class MetadataReadAhead(IMetadataStore metadata, bool isFsck)
@@ -20,11 +20,11 @@ internal sealed class MetadataReadAhead(IMetadataStore metadata, bool isFsck)
     private readonly ConcurrentDictionary<(string UploadId, int Chunk), ManifestChunk?> _manifests = [];
     private readonly ConcurrentDictionary<(string UploadId, int After), ImmutableArray<PartRecord>> _parts = [];
 
-    /// <summary>Replaces the loaded rows with those for a page of versions.</summary>
+    /// <summary>Discards the prefetched rows, and prefetches the rows for a page of versions.</summary>
     public Task LoadAsync(long bucketId, ImmutableArray<ListedVersion> versions, CancellationToken cancellationToken)
         => LoadPageAsync(versions.SelectMany(row => StartLoads(bucketId, row, cancellationToken)));
 
-    /// <summary>Replaces the loaded rows with those for a page of open uploads.</summary>
+    /// <summary>Discards the prefetched rows, and prefetches the rows for a page of open uploads.</summary>
     public Task LoadAsync(ImmutableArray<UploadRecord> uploads, CancellationToken cancellationToken)
         => LoadPageAsync(uploads.Select(upload => KeepAsync(_parts, (upload.UploadId, 0), ListPartsAsync(upload.UploadId, after: 0, cancellationToken))));
 
@@ -40,7 +40,7 @@ internal sealed class MetadataReadAhead(IMetadataStore metadata, bool isFsck)
     public ValueTask<ManifestChunk?> FindManifestChunkAsync(string uploadId, int chunk, CancellationToken cancellationToken)
         => _manifests.TryRemove((uploadId, chunk), out var found) ? new(found) : metadata.FindManifestChunkAsync(uploadId, chunk, cancellationToken);
 
-    /// <summary>Returns a page of parts, and loads the rows for their data.</summary>
+    /// <summary>Returns a page of parts, and prefetches the rows needed to check their data.</summary>
     public async ValueTask<ImmutableArray<PartRecord>> ListPartsAsync(string uploadId, int after, CancellationToken cancellationToken)
     {
         if (!_parts.TryRemove((uploadId, after), out var parts))

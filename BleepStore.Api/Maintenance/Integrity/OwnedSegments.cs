@@ -13,10 +13,13 @@ internal sealed record OwnedSegment(Segment Segment, ObjectRecord? Object, PartR
     public ContentDigests? Digests => Object is { } record ? ContentDigests.Of(record) : Part is { } part ? ContentDigests.Of(part) : null;
 }
 
-/// <summary>Finds a blob's segment from its owner row, the index entry that maps the blob to its object or part.</summary>
+/// <summary>
+/// Finds the segment that references a blob. The lookup starts from the blob's owner row, the index entry that maps the blob to its object
+/// or part.
+/// </summary>
 internal sealed class OwnedSegments(IMetadataStore metadata)
 {
-    /// <summary>Looks up several blobs concurrently, so that a remote database combines the lookups.</summary>
+    /// <summary>Looks up several blobs concurrently, so that the requests to a remote database can be batched.</summary>
     public async ValueTask<(BlobOwner Owner, OwnedSegment? Segment)[]> FindAsync(IEnumerable<BlobOwner> owners, CancellationToken cancellationToken)
         => await Task.WhenAll(owners.Select(async owner => (owner, await FindAsync(owner, cancellationToken))));
 

@@ -4,8 +4,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// The second fsck phase: checks the owner rows, which map each blob to its object or part. Each row must match a record, unless its blob
-/// is pending garbage collection.
+/// The second fsck phase: checks the owner rows, which map each blob to its object or part. The object or part in each row must exist and
+/// reference the blob, unless the blob is queued for garbage collection.
 /// </summary>
 internal sealed class OwnerCheck(FsckScope scope)
 {
@@ -42,7 +42,7 @@ internal sealed class OwnerCheck(FsckScope scope)
             return;
         }
 
-        // Recheck, because the row may have been collected or reassigned concurrently.
+        // Recheck, because garbage collection may have just deleted the row, or a write may have just given the blob a new owner.
         var current = await scope.Metadata.FindBlobOwnerAsync(owner.BlobId, cancellationToken);
         if (current is null || await FindErrorAsync(current, await scope.Segments.FindAsync(current, cancellationToken), cancellationToken) is null)
         {
@@ -64,12 +64,12 @@ internal sealed class OwnerCheck(FsckScope scope)
 
         if (owner.UploadId is { } uploadId)
         {
-            // An upload that started after the first fsck phase is not in the set of known uploads.
-            // IsInFlight recognizes its blobs, because the current server run wrote them.
+            // ReachableUploads lacks any upload that started after the first fsck phase. IsInFlight accepts the blobs of such an upload,
+            // because it returns true for every blob that this server has written since it started.
             return scope.ReachableUploads.Contains(uploadId) || scope.IsInFlight(new BlobId(owner.BlobId))
                 || await scope.Garbage.ContainsAsync(owner.BlobId, uploadId, cancellationToken)
                     ? null
-                    : new SegmentError(FindingKind.PartStray, "the part's upload is not in progress, completed or pending garbage collection");
+                    : new SegmentError(FindingKind.PartStray, "the part belongs to no object or open upload, and it is not queued for garbage collection");
         }
 
         return await scope.Owners.FindBucketAsync(owner.BucketId, cancellationToken) is null

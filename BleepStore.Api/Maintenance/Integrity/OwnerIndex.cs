@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Maps bucket IDs and upload IDs to names for reports. The store has no index by upload ID, so the first lookup of an upload scans all
-/// versions. Such a lookup is needed only to report a problem with a part.
+/// Finds the bucket name and object key for a bucket ID or upload ID, so that a report can name the object. The store has no index by
+/// upload ID, so the first lookup of an upload scans all versions. Such a lookup is needed only to report a problem with a part.
 /// </summary>
 internal sealed class OwnerIndex(StoreScanner scanner)
 {
@@ -29,7 +29,7 @@ internal sealed class OwnerIndex(StoreScanner scanner)
     /// <summary>The name of a bucket; null when it does not exist.</summary>
     public async ValueTask<string?> FindBucketAsync(long bucketId, CancellationToken cancellationToken)
     {
-        // Bucket IDs are never reused, so misses can be cached.
+        // Bucket IDs are never reused, so it is safe to cache that an ID was not found.
         if (!_buckets.TryGetValue(bucketId, out var name) && !_missingBuckets.Contains(bucketId))
         {
             await foreach (var bucket in scanner.BucketsAsync(cancellationToken))

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// The first fsck phase: verifies every object and active upload, their data, their owner rows (which map each blob to its object or part),
-/// and the bucket counters.
+/// The first fsck phase: verifies the record, data and owner rows of every object and open upload, and each bucket's usage counters. An
+/// owner row maps a blob to its object or part.
 /// </summary>
 internal sealed class RecordCheck(FsckScope scope)
 {
@@ -22,7 +22,8 @@ internal sealed class RecordCheck(FsckScope scope)
             await CheckBucketAsync(bucket, expected, cancellationToken);
         }
 
-        // Count the uploads of deleted buckets as known, so that their parts are not reported. Garbage collection will remove them.
+        // Mark the uploads of deleted buckets as reachable, so that the next phase does not report their parts as stray. Garbage collection
+        // will remove those uploads.
         foreach (var bucketId in await scope.Garbage.BucketsAsync(cancellationToken))
         {
             await foreach (var upload in scope.Scanner.UploadsAsync(bucketId, cancellationToken))
@@ -150,12 +151,16 @@ internal sealed class RecordCheck(FsckScope scope)
         => (subject with { Location = subject.Location with { UploadId = uploadId, PartNumber = part.PartNumber } })
             .ReportAsync(scope.Run, FindingKind.PartMissing, $"the part record is missing ({part.Size} bytes)");
 
-    /// <summary>A part omitted from CompleteMultipartUpload must be pending garbage collection; otherwise it has leaked.</summary>
+    /// <summary>
+    /// Checks a part that the client left out of CompleteMultipartUpload. Such a part has leaked unless it is queued for garbage
+    /// collection.
+    /// </summary>
     private async ValueTask CheckUnlistedAsync(ObjectLocation location, PartRecord part, CancellationToken cancellationToken)
     {
         if (!await scope.Garbage.ContainsAsync(UInt128.Zero, part.UploadId, cancellationToken))
         {
-            // Recheck, because garbage collection may have just deleted the part and then the entry that scheduled its deletion.
+            // Before reporting the part, confirm that it still exists. Garbage collection may have just deleted both the part and its queue
+            // entry.
             var subject = new CheckSubject(location, async ()
                 => await scope.Metadata.ListPartsAsync(part.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is [var current]
                     && current.PartNumber == part.PartNumber);

@@ -3,8 +3,8 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Starts a scrub (a verification of all object data) every <c>scrub.interval</c>. If no earlier scrub is known, the first one
-/// starts within an hour, so that a frequently restarted server is still scrubbed.
+/// Starts a scrub (a verification of all object data) every <c>scrub.interval</c>. If no earlier scrub is known, the first one starts
+/// within an hour, so that even a server that restarts often gets scrubbed.
 /// </summary>
 internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options, Heartbeat heartbeat, TimeProvider time) : BackgroundService
 {

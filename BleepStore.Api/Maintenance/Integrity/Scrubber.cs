@@ -9,16 +9,20 @@ namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>Options for a scrub run.</summary>
 /// <param name="BytesPerSecond">The read rate limit, or 0 for unlimited.</param>
-/// <param name="WithChecksums">True to also verify the MD5 and the S3 checksum. This detects swapped blobs.</param>
+/// <param name="WithChecksums">
+/// True to also verify the MD5 and the S3 checksum. This detects an intact blob that holds another object's data.
+/// </param>
 /// <param name="After">The blob to resume after, or null to start from the beginning.</param>
 internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums = false, UInt128? After = null);
 
 /// <summary>
-/// Reads and verifies all blobs in ID order, then all inline bodies (object data stored in the metadata), and reports corrupt objects.
-/// Only the current batch of blobs is pinned (protected from garbage collection). Unreferenced blobs are skipped.
+/// Verifies all object data and reports corrupt objects. It first reads the blobs in ID order, skipping unreferenced ones. It then reads
+/// the inline bodies (object data stored in the metadata). Only the current batch of blobs is pinned (protected from garbage collection).
 /// </summary>
-/// <param name="pool">The disk pool, or null for other storage. With a disk pool, only this node's shards are verified and
-/// repaired.</param>
+/// <param name="pool">
+/// The disk pool, or null for other storage. With a disk pool, the scrub verifies and repairs only the shards (erasure-coded pieces) on
+/// this node.
+/// </param>
 internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, ReaderRegistry readers, TimeProvider time, PoolObjectStorage? pool = null)
 {
     private const int OwnersPerPage = 500;
@@ -26,7 +30,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
     private readonly ShardScrub? _shards = pool is null ? null : new ShardScrub(pool);
 
     /// <summary>Runs the scrub to completion.</summary>
-    /// <param name="onCheckpoint">Invoked after each blob with a position from which a later scrub can resume.</param>
+    /// <param name="onCheckpoint">Invoked with the ID of each finished blob. A later scrub can resume after that ID.</param>
     public async ValueTask RunAsync(ScrubSettings settings, CheckRun run, Action<UInt128> onCheckpoint, CancellationToken cancellationToken)
     {
         var segments = new OwnedSegments(metadata);
@@ -49,8 +53,8 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
                     run.CountRecord();
                     run.CountBlob();
                     // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.
-                    // For a multipart part, check the garbage queue first and the part's record second. Garbage collection removes the
-                    // record before the queue entry, so this order cannot miss a deletion.
+                    // For a part of a multipart upload, check the garbage collection queue first and the part's record second. Garbage
+                    // collection removes the record before the queue entry, so at least one of the two checks sees the deletion.
                     if (await VerifyAsync(owned, settings, probe, throttle, run, cancellationToken) is { } fault
                         && (owner.UploadId is null || !await garbage.ContainsAsync(owner, cancellationToken))
                         && await segments.FindAsync(owner, cancellationToken) is not null)
@@ -74,7 +78,10 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         await new InlineScrub(metadata, new StoreScanner(metadata, readers, readAhead), probe, settings.WithChecksums, run).RunAsync(cancellationToken);
     }
 
-    /// <summary>Looks up the blobs' records, in batches if the database is remote. Each batch stays pinned until it has been enumerated.</summary>
+    /// <summary>
+    /// Looks up the blobs' records, in batches if the database is remote. The blobs of a batch stay pinned until the caller has enumerated
+    /// the whole batch.
+    /// </summary>
     private async IAsyncEnumerable<(BlobOwner Owner, OwnedSegment? Segment)> PinAsync(
         IEnumerable<BlobOwner> owners, OwnedSegments segments, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

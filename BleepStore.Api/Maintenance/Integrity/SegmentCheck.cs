@@ -6,8 +6,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Verifies a record's segments (its stored pieces of data): their total length, their content, and the owner rows that map each blob back
-/// to the record.
+/// Verifies the segments (stored pieces of data) of an object or part: their total length, their content and their owner rows. An owner row
+/// maps a segment's blob back to the object or part.
 /// </summary>
 internal sealed class SegmentCheck(FsckScope scope)
 {

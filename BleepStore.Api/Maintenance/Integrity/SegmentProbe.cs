@@ -10,8 +10,9 @@ namespace BleepStore.Api.Maintenance.Integrity;
 internal readonly record struct SegmentError(FindingKind Kind, string Detail, bool IsRepaired = false);
 
 /// <summary>
-/// Reads segments through the normal verified read path and returns errors instead of throwing. Encrypted data is authenticated if the
-/// store has the encryption key. For SSE-C data, only the storage checksums are verified.
+/// Reads segments the same way as GetObject, which verifies the storage checksums, but returns errors instead of throwing. If the server
+/// has the encryption key, encrypted data is also decrypted, which verifies its authentication tags. The server has no key for SSE-C data,
+/// so only the storage checksums of that data are verified.
 /// </summary>
 internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
 {
@@ -20,7 +21,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
     // Segments up to this size take a single read, so they are always verified in full.
     private const int SmallBytes = 64 * 1024;
 
-    /// <summary>Verifies the header and the first and last bytes. Returns null if they are intact.</summary>
+    /// <summary>Verifies the blob's header and the first and last bytes. Returns null if they are intact.</summary>
     public async ValueTask<SegmentError?> ProbeEndsAsync(
         Segment segment, EncryptionRecord? encryption, CheckRun run, CancellationToken cancellationToken)
         => segment.Length <= SmallBytes
@@ -46,7 +47,8 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
             var key = await reader.FindServerManagedKeyAsync(encryption, cancellationToken);
             if (encryption is not null && key is null)
             {
-                // The key is unavailable, so read the ciphertext instead: all of it, its first byte or its last byte.
+                // The encryption key is unavailable, so read the ciphertext instead. Read all of it, its first byte or its last byte, to
+                // match the requested range.
                 var end = EncryptedLayout.StoredLength(segment.Length);
                 var (from, to) = length == segment.Length ? (0, end) : offset == 0 ? (0, 1) : (end - 1, end);
                 await using var stored = await reader.OpenStoredAsync(segment, from, to - from, cancellationToken);

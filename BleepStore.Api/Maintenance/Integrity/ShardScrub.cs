@@ -4,8 +4,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Verifies and repairs the shards (erasure-coded pieces) of a blob that are on this node. A normal read cannot do this: it hides a
-/// corrupt shard by using other shards, and it does not check the parity shards.
+/// Verifies and repairs the shards (erasure-coded pieces) of a blob that are on this node. A normal read is not enough: it silently works
+/// around a corrupt shard, and it does not check the parity shards.
 /// </summary>
 internal sealed class ShardScrub(PoolObjectStorage pool)
 {
@@ -14,7 +14,7 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
     /// <summary>Returns false for a blob that only other cluster nodes can verify.</summary>
     public bool Covers(StoredBlob blob) => pool.Context.DiskSet.Nodes.Length == 1 || pool.HasLocalShard(blob);
 
-    /// <summary>Returns a note on the disks of this node that cannot be verified, or null.</summary>
+    /// <summary>Returns a message that lists this node's offline disks, or null if all its disks are online.</summary>
     public string? FindLimitation()
         => pool.Context.Layout.Disks.OfType<ILocalDisk>().Where(disk => !disk.Status.IsOnline).Select(disk => disk.Status.Path).ToList() is { Count: > 0 } offline
             ? $"the shards on offline disks are not verified: {string.Join(", ", offline)}"
@@ -31,8 +31,8 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         }
         catch (BlobCorruptException)
         {
-            // The blob's locator (the string that records where its shards are) is malformed. The caller then reads the blob, and that
-            // read reports the error.
+            // The blob's locator (the string that records where its shards are) is malformed. Return IsInDoubt = true, so that the caller
+            // reads the blob and reports the resulting error.
             return (0, 0, true);
         }
     }
@@ -53,7 +53,7 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
 
     private async ValueTask<bool> TryRepairAsync(BlobId id, CancellationToken cancellationToken)
     {
-        // An attempt can lose a race with the background repair of the same blob.
+        // Retry, because an attempt can fail if the background repair is working on the same blob.
         for (var attempt = 0; attempt < RepairAttempts; attempt++)
         {
             try

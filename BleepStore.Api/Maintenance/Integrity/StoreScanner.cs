@@ -7,8 +7,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Scans the store in pages. Only the blobs of the current page are protected from garbage collection, so a slow caller does not delay
-/// the collection of other blobs.
+/// Lists buckets, versions, uploads and parts, one page at a time. Only the blobs that the current page references are protected from
+/// garbage collection, so a slow caller does not delay the deletion of other blobs.
 /// </summary>
 /// <param name="readAhead">Loads related rows for each page before the page is returned.</param>
 internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry readers, MetadataReadAhead? readAhead = null)
@@ -73,8 +73,8 @@ internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry reade
     /// <summary>The parts of an open or completed upload.</summary>
     public async IAsyncEnumerable<ImmutableArray<PartRecord>> PartsAsync(string uploadId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        // After the last, partial page, run one extra query to detect rows stored under the wrong part number. Skip that query on a shared
-        // database, where it would cost one round trip per upload.
+        // A page that is not full should be the last one. Query once more anyway, to detect rows stored under the wrong part number. Skip
+        // the extra query if several servers share the database, because it would cost one network round trip per upload.
         for (var (after, count) = (0, RecordsPerPage); count == RecordsPerPage || !metadata.IsShared;)
         {
             using var reader = readers.Enter(metadata.PublishedSequence);

@@ -4,7 +4,7 @@ namespace BleepStore.Api.Maintenance.Integrity;
 /// <param name="bytesPerSecond">The rate limit, or 0 for unlimited.</param>
 internal sealed class Throttle(long bytesPerSecond, TimeProvider time)
 {
-    // Shorter delays are deferred until they add up to this value, to limit timer overhead.
+    // To limit timer overhead, do not sleep until the accumulated delay reaches this value.
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(20);
 
     // Unused bandwidth accumulates for at most this long, so that a stall is not followed by a large burst.

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Integrity;
 
 /// <summary>
-/// Verifies that each object key's versions are ordered newest first, and that the newest is the current object unless it is a delete
-/// marker.
+/// Verifies that each object key's versions are ordered newest first, and that a read without a version ID finds the newest version. The
+/// second check is skipped if the newest version is a delete marker.
 /// </summary>
 internal sealed class VersionOrderCheck(FsckScope scope, BucketRecord bucket)
 {
