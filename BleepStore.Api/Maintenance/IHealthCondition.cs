@@ -8,7 +8,7 @@ namespace BleepStore.Api.Maintenance;
 /// </summary>
 internal interface IHealthCondition : IHealthCheck
 {
-    /// <summary>The key under <c>checks</c>, in snake case.</summary>
+    /// <summary>The name of this condition's JSON property under <c>checks</c>, in snake case.</summary>
     string Name { get; }
 
     /// <summary>

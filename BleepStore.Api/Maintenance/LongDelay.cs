@@ -1,6 +1,9 @@
 namespace BleepStore.Api.Maintenance;
 
-/// <summary>Delays of any length. .NET timers throw above 49.7 days, so use this for any configured duration that can be longer.</summary>
+/// <summary>
+/// Provides delays and timeouts of any length. .NET timers throw an exception for durations over 49.7 days, so use this class for any
+/// configured duration that can be longer.
+/// </summary>
 internal static class LongDelay
 {
     private static readonly TimeSpan MaxStep = TimeSpan.FromDays(1);

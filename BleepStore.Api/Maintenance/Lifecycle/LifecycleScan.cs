@@ -10,14 +10,14 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Lifecycle;
 
 /// <summary>
-/// A paged scan that applies one bucket's lifecycle rules. Objects can change during the scan, so each action is validated again when it is
-/// committed.
+/// Scans one bucket, a page at a time, and applies its lifecycle rules. Objects can change during the scan, so each action is validated
+/// again when it is committed.
 /// </summary>
 internal sealed class LifecycleScan
 {
     private const int PageRows = 250;
 
-    // A batch is committed together with client writes, so it must be small to avoid delaying them.
+    // Expirations share database commits with client writes. Keep each batch of expirations small, so that it does not delay those writes.
     private const int RowsPerCommand = 48;
 
     private readonly IMetadataStore _metadata;
@@ -32,7 +32,7 @@ internal sealed class LifecycleScan
     private readonly Queue<string> _objectPrefixes;
     private readonly Queue<string> _uploadPrefixes;
 
-    // Pending actions from the current page. If a command fails, the next step retries it.
+    // The actions that are due for the current page. If applying an action fails, the next call to StepAsync retries it.
     private readonly Queue<Expiration> _due = [];
     private readonly Queue<UploadRecord> _dueUploads = [];
     private (string? Key, string? Id) _after;
@@ -40,7 +40,7 @@ internal sealed class LifecycleScan
     private string _doneKey = "";
     private ObjectRecord? _loneMarker;
 
-    // The newest version of the key being scanned, if a rule expires all of that key's versions.
+    // If a rule expires all versions of the object key being scanned, this is that key's newest version. Otherwise, it is null.
     private ObjectRecord? _trigger;
     private DateTimeOffset _newerTime;
     private int _noncurrentSeen;
@@ -113,7 +113,7 @@ internal sealed class LifecycleScan
         return _objectPrefixes.Count + _uploadPrefixes.Count > 0;
     }
 
-    // Drop nested prefixes so that each key is scanned once.
+    // Drop a prefix such as "logs/2024/" if another rule has "logs/", so that each object key is scanned only once.
     private static Queue<string> Prefixes(IEnumerable<LifecycleRule> rules)
     {
         var all = rules.Select(rule => rule.Filter.Prefix ?? "").Distinct(StringComparer.Ordinal).ToList();
@@ -181,8 +181,8 @@ internal sealed class LifecycleScan
     }
 
     /// <summary>
-    /// Expires a key's newest version if it is a delete marker with no older versions, or if a rule expires all of the key's versions. This
-    /// must wait until the scan has seen every version of the key.
+    /// Queues the removal of a key's newest version in two cases: it is a delete marker with no older versions, or a rule expires all
+    /// versions of the key. Call only after the scan has seen every version of the key.
     /// </summary>
     private void EndKey(DateTimeOffset now)
     {

@@ -10,8 +10,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Lifecycle;
 
 /// <summary>
-/// Applies lifecycle rules in repeated passes over all buckets, one page at a time. After an error, a pass continues from the same
-/// position. It also saves a checkpoint every second, so that it can resume after a restart.
+/// Applies lifecycle rules in repeated passes over all buckets, one page at a time. After an error, the pass continues where it stopped.
+/// The worker also saves its position as a checkpoint every second, so that the pass can resume after a restart.
 /// </summary>
 internal sealed partial class LifecycleWorker(
     IMetadataStore metadata, LifecycleSettings settings, LifecycleCounts counts, ICrashPoints crashPoints, TimeProvider time, ILogger<LifecycleWorker> logger,
@@ -76,7 +76,8 @@ internal sealed partial class LifecycleWorker(
         }
         catch (S3Exception e) when (e.Error.Code == S3Errors.SlowDown.Code)
         {
-            // The bucket's event backlog is full. Skip the bucket, because retrying would block the other buckets until its event target recovers.
+            // Too many event notifications are waiting for the bucket's event target. Skip the bucket. Retrying would hold up all other
+            // buckets until that target recovers.
             Log.BucketSkipped(logger, scan.Bucket);
             return false;
         }

@@ -26,16 +26,18 @@ internal sealed class ExportFile
     /// <summary>The id of the exported store, or null if another product wrote the file.</summary>
     public string? StoreId { get; private set; }
 
-    /// <summary>The key that wraps the exported secrets, or null if the export has no credentials.</summary>
+    /// <summary>
+    /// The root key (master encryption key) that encrypts the exported secrets, or null if the export has no credentials.
+    /// </summary>
     public RootKey? RootKey { get; private set; }
 
     /// <summary>The time of the export, or null if another product wrote the file.</summary>
     public DateTimeOffset? ExportedAt { get; private set; }
 
-    /// <summary>The sections that the file has, including empty ones.</summary>
+    /// <summary>The names of the file's sections (top-level JSON arrays, such as <c>buckets</c>), including empty sections.</summary>
     public IReadOnlySet<string> Sections { get; private set; } = new HashSet<string>();
 
-    /// <summary>Reads the whole file, which may be UTF-8 or, with a byte order mark, UTF-16.</summary>
+    /// <summary>Reads the whole file. It must be UTF-8, or UTF-16 with a byte order mark.</summary>
     /// <exception cref="InvalidDataException">The file is truncated, malformed, or from a newer release.</exception>
     public static async Task<ExportFile> LoadAsync(string path, ImportWorkspace workspace, ImportReport report, CancellationToken cancellationToken)
     {

@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>Streams the entries of an export, holding one at a time in memory.</summary>
+/// <summary>
+/// Reads the entries of a metadata export one at a time. An export is a JSON object whose top-level properties are called sections. Most
+/// sections are arrays of entries.
+/// </summary>
 internal sealed class ExportReader(Stream file)
 {
     private const int MaxEntryBytes = 256 << 20;
@@ -14,7 +17,7 @@ internal sealed class ExportReader(Stream file)
     private JsonReaderState _state;
     private string _section = "";
 
-    /// <summary>The known sections that were seen so far.</summary>
+    /// <summary>The names of the array sections read so far. Unrecognized sections are not included.</summary>
     public HashSet<string> Sections { get; } = [];
 
     /// <summary>Returns the next entry and its section name, or null at the end. A section that is a JSON object counts as one entry.</summary>

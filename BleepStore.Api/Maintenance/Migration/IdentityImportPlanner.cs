@@ -7,8 +7,8 @@ using BleepStore.Metadata.Snapshots;
 namespace BleepStore.Api.Maintenance.Migration;
 
 /// <summary>
-/// Plans the import of accounts, IAM identities, access keys and encryption keys. Secrets are rewrapped with the target store's root key
-/// (its master encryption key).
+/// Plans the import of accounts, IAM identities, access keys and encryption keys. Secrets are rewrapped: they are decrypted and then
+/// encrypted with the target store's root key (its master encryption key).
 /// </summary>
 internal sealed class IdentityImportPlanner(ImportPlan plan)
 {
@@ -42,8 +42,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
         var wrapped = Rewrap(pair.Exported is null ? default : key.WrappedKey, stored, context);
         if (!stored.IsEmpty && !stored.Span.SequenceEqual(wrapped.Span))
         {
-            // The export and the database have different encryption keys under the same ID. Only one key can be kept, so the objects that
-            // use the other key would become unreadable.
+            // The export and the database have different encryption keys under the same ID. Only one of the two keys can be kept, and
+            // objects encrypted with the other would become unreadable. Report an error, which stops the import.
             plan.Report.Add(ImportFinding.DifferentStoreKey, context);
         }
 
@@ -75,8 +75,8 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     {
         var name = $"{identity.AccountId}/{identity.Name}";
 
-        // For a user, list only the access keys that exist after the import. For an account root, keep the full list, because startup uses
-        // it to find the root account.
+        // For an IAM user, keep only the access keys that will exist after the import. For an account's root user, keep the full list,
+        // because the server uses the list at startup to find the root account.
         var keys = identity.AccessKeys.Union((pair.Stored?.Record as IdentityRecord)?.AccessKeys ?? [], StringComparer.Ordinal)
             .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key) || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key))).ToList();
         if (keys.Count == 0 && plan.WasDeletedAtSource(pair, "identities", identity.CreatedAt))
@@ -91,8 +91,9 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
     }
 
     /// <summary>
-    /// Returns the exported secret, wrapped with the target's root key. Returns the stored secret instead if the export has no secret
-    /// or has the same one. Both secrets are unwrapped, so a wrong root key for either the export or the target causes an exception.
+    /// Returns the exported secret, encrypted with the target's root key. If the export has no secret, or the same secret as the database,
+    /// returns the database's value unchanged. Both secrets are decrypted for this comparison, so a wrong root key on either side causes an
+    /// exception.
     /// </summary>
     private ReadOnlyMemory<byte> Rewrap(ReadOnlyMemory<byte> exported, ReadOnlyMemory<byte> stored, string context)
     {

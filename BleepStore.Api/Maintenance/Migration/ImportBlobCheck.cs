@@ -6,19 +6,24 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Migration;
 
-/// <summary>Finds the blobs that the export or the database refers to but that the storage no longer has.</summary>
+/// <summary>
+/// Finds blobs (stored pieces of object data) that are missing from storage, although the export or the database refers to them.
+/// </summary>
 internal static class ImportBlobCheck
 {
     private const int BatchSize = 512;
     private const int Concurrency = 16;
 
     /// <summary>
-    /// Returns the key that identifies a blob in <see cref="ImportSet.MissingBlob"/>. The key includes the blob's location, because the export and
-    /// the database may record different locations for the same blob.
+    /// Returns the string that identifies a blob in <see cref="ImportSet.MissingBlob"/>. The string includes the blob's location, because
+    /// the export and the database may record different locations for the same blob.
     /// </summary>
     public static string LocationOf(Segment segment) => $"{ImportWorkspace.NameOf(segment)}/{segment.Backend}/{segment.Locator}";
 
-    /// <summary>Returns false, and checks nothing, if the store uses a disk pool and <paramref name="storage"/> is only one of its disks.</summary>
+    /// <summary>
+    /// Records the missing blobs in the workspace and returns true. If some blobs are in a disk pool but <paramref name="storage"/> is not
+    /// that pool, checks nothing and returns false.
+    /// </summary>
     public static async Task<bool> TryRunAsync(ImportWorkspace workspace, IObjectStorage storage, ImportReport report, CancellationToken cancellationToken)
     {
         if (storage.Name != PoolRows.Backend && ListBlobs(workspace).Any(segment => segment.Backend == PoolRows.Backend))

@@ -11,10 +11,10 @@ internal sealed record ImportOptions(bool Replace, bool SkipMissing, RootKey? Ro
 
 /// <summary>The inputs of import planning, and the rules that apply to every kind of row.</summary>
 /// <param name="State">The state that earlier imports left in the database.</param>
-/// <param name="HasServed">Whether a server has ever started on the database.</param>
+/// <param name="HasServed">Whether a server has ever used the target database.</param>
 internal sealed record ImportPlan(ExportFile Export, ImportWorkspace Workspace, ImportReport Report, ImportOptions Options, ImportState State, bool HasServed, DateTimeOffset Now)
 {
-    /// <summary>Returns whether a stored row came from an earlier export and is absent from the export being imported.</summary>
+    /// <summary>Returns true if a database row was imported from an earlier export, but the current export no longer contains it.</summary>
     public bool WasDeletedAtSource(RowPair pair, string section, DateTimeOffset createdAt)
         => pair.Exported is null && Export.Sections.Contains(section) && createdAt < State.Baseline
             && (Export.ExportedAt > State.Baseline || (Export.ExportedAt == State.Baseline && State.Pending is not null));
@@ -28,7 +28,10 @@ internal sealed record ImportPlan(ExportFile Export, ImportWorkspace Workspace, 
         }
     }
 
-    /// <summary>Chooses between two copies of a row when neither is known to be newer.</summary>
+    /// <summary>
+    /// Chooses between the exported and the stored copy of a row when neither is known to be newer. The exported copy wins with
+    /// <c>--replace</c>; otherwise, the stored copy wins.
+    /// </summary>
     public SnapshotRow Choose(SnapshotRow? exported, SnapshotRow? stored, string name)
     {
         if (exported is null || stored is null || Options.Replace)

@@ -5,7 +5,9 @@ namespace BleepStore.Api.Maintenance.Migration;
 /// <summary>How many rows an import adds, updates, removes, leaves unchanged and skips.</summary>
 internal readonly record struct ImportCounts(long Added, long Updated, long Removed, long Unchanged, long Skipped);
 
-/// <summary>A kind of problem that planning can find. An error stops the import before it changes anything.</summary>
+/// <summary>
+/// A kind of problem that can be found while a metadata import is planned. An error stops the import before it changes anything.
+/// </summary>
 internal sealed record ImportFinding(bool IsError, string Problem, string Advice)
 {
     public static readonly ImportFinding Outdated = new(
@@ -45,7 +47,7 @@ internal sealed record ImportFinding(bool IsError, string Problem, string Advice
         IsError: false, "Access keys are left out because the export has no secrets", "Export with --include-credentials, or create new keys.");
 
     public static readonly ImportFinding NoRootKey = new(
-        IsError: false, "Keys are wrapped by a root key that is not in the export", "The server will not start until you copy the source's root key file or set BLEEPSTORE_ROOT_KEY.");
+        IsError: false, "Secrets are encrypted with a root key that is not in the export", "The server will not start until you copy the source's root key file or set BLEEPSTORE_ROOT_KEY.");
 
     public static readonly ImportFinding ForeignObject = new(
         IsError: false, "Objects exported by another product are left out", "Copy them with 'bleepstore import s3://BUCKET'.");
