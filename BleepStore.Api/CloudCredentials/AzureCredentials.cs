@@ -7,8 +7,8 @@ using ManagedIdentityId = Microsoft.Identity.Client.AppConfig.ManagedIdentityId;
 namespace BleepStore.Api.CloudCredentials;
 
 /// <summary>
-/// Supplies Microsoft Entra ID tokens for one service. Unlike <see cref="DefaultAzureCredential"/>, it selects one identity from the environment
-/// and never falls back to another.
+/// Supplies Microsoft Entra ID tokens for one service. Unlike <see cref="DefaultAzureCredential"/>, it selects one identity from the
+/// environment and never falls back to another.
 /// </summary>
 internal sealed class AzureCredentials : TokenCredential
 {
@@ -19,8 +19,8 @@ internal sealed class AzureCredentials : TokenCredential
     private AzureCredentials(CredentialSource<AccessToken> tokens) => _tokens = tokens;
 
     /// <summary>
-    /// Returns the OAuth scope for a Cosmos DB account. The service-wide scope belongs to the public cloud, so sovereign clouds use an
-    /// account-specific scope.
+    /// Returns the OAuth scope for a Cosmos DB account. In the public Azure cloud, all accounts share one scope. That scope is not valid in
+    /// sovereign clouds, so an account there uses its own host name as the scope.
     /// </summary>
     public static string CosmosScopeOf(Uri account)
         => account.IsLoopback || account.Host.EndsWith(".azure.com", StringComparison.Ordinal) ? "https://cosmos.azure.com/.default" : $"https://{account.Host}/.default";
@@ -38,7 +38,8 @@ internal sealed class AzureCredentials : TokenCredential
         {
             provider ??= CreateProvider(scope, environment);
             var found = await provider(token);
-            // Reject an expired token here. The Cosmos DB SDK would throw an ArgumentException for it, and the server treats that exception as a fatal bug.
+            // Reject an expired token here. The Cosmos DB SDK would throw an ArgumentException for it, and the server treats that exception
+            // as a fatal bug.
             return found.ExpiresOn > time.GetUtcNow().AddSeconds(1) ? found : throw new InvalidDataException("The token has already expired. Check the system clock.");
         }
     }
@@ -67,8 +68,9 @@ internal sealed class AzureCredentials : TokenCredential
             return token => application.GetTokenAsync(new TokenRequestContext([scope]), token);
         }
 
-        // Call MSAL directly instead of through ManagedIdentityCredential, which first probes the metadata service for optional features.
-        // The probe can take longer than the credential timeout, and a failed probe is cached until the process exits.
+        // Call the Microsoft Authentication Library (MSAL) directly. ManagedIdentityCredential would first probe Azure's instance metadata
+        // service for optional features. The probe can take longer than the credential timeout, and a failed probe is cached until the
+        // process exits.
         var identity = ManagedIdentityApplicationBuilder
             .Create(environment.FindVariable("AZURE_CLIENT_ID") is { } client ? ManagedIdentityId.WithUserAssignedClientId(client) : ManagedIdentityId.SystemAssigned)
             .Build();
@@ -81,7 +83,8 @@ internal sealed class AzureCredentials : TokenCredential
 
     private static TokenCredential? FindApplicationIdentity(IReadOnlyDictionary<string, string> environment)
     {
-        // Instance discovery is off because it would contact the public cloud even when another authority is configured.
+        // Disable instance discovery (the SDK's validation of the authority host). It would contact the public Azure cloud even if
+        // AZURE_AUTHORITY_HOST names another host.
         var authority = environment.FindVariable("AZURE_AUTHORITY_HOST") is { } host ? new Uri(host) : AzureAuthorityHosts.AzurePublicCloud;
         if (environment.FindVariable("AZURE_FEDERATED_TOKEN_FILE") is { } file)
         {

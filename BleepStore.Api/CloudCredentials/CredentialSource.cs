@@ -3,11 +3,13 @@ using System.Net.Sockets;
 namespace BleepStore.Api.CloudCredentials;
 
 /// <summary>
-/// Calls an SDK credential provider, which does the caching and renewal. Concurrent callers share one call, each call has a timeout, and every
-/// failure becomes a <see cref="CloudCredentialsException"/>.
+/// Calls an SDK credential provider, which does the caching and renewal. Concurrent callers share one call, each call has a timeout, and
+/// every failure becomes a <see cref="CloudCredentialsException"/>.
 /// </summary>
-/// <param name="description">Completes the sentence "Failed to get …".</param>
-/// <param name="statusOf">Returns the HTTP status of an SDK exception, 0 if there was no response, or null for other exceptions.</param>
+/// <param name="description">Names the credentials in error messages, for example "a Microsoft Entra ID token".</param>
+/// <param name="statusOf">
+/// Returns the HTTP status of an SDK exception, or 0 if the service did not respond. Returns null for any other exception.
+/// </param>
 internal sealed class CredentialSource<T>(string description, Func<CancellationToken, Task<T>> fetch, Func<Exception, int?> statusOf, TimeProvider time)
 {
     private const int MaxReasonLength = 400;

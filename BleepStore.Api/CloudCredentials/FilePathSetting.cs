@@ -1,6 +1,9 @@
 namespace BleepStore.Api.CloudCredentials;
 
-/// <summary>Detects a private key that was pasted into a setting that expects a file path. Without this check, the "file not found" error would print the key.</summary>
+/// <summary>
+/// Detects a private key that was pasted into a setting that expects a file path. Without this check, the "file not found" error would
+/// print the key.
+/// </summary>
 internal static class FilePathSetting
 {
     public const string Requirement = "must be the path of a file, not the file's contents.";

@@ -4,7 +4,9 @@ using Google.Apis.Auth.OAuth2.Responses;
 
 namespace BleepStore.Api.CloudCredentials;
 
-/// <summary>Supplies Google access tokens. Unlike Application Default Credentials, it never probes for a metadata server.</summary>
+/// <summary>
+/// Supplies Google access tokens. Unlike Application Default Credentials, it never probes for a Compute Engine metadata server.
+/// </summary>
 internal sealed class GoogleCredentials
 {
     public const string FirestoreScope = "https://www.googleapis.com/auth/datastore";
@@ -21,12 +23,14 @@ internal sealed class GoogleCredentials
             time);
     }
 
-    /// <summary>The SDK's provider, for Google's own clients.</summary>
+    /// <summary>The underlying SDK credential, to pass to Google's client libraries.</summary>
     public GoogleCredential Provider { get; }
 
     /// <summary>Selects the credentials and verifies them by getting the first token. Returns null if there are none.</summary>
     /// <param name="file">The configured credentials file, if any.</param>
-    /// <param name="isGoogle">False for a custom endpoint, which must not receive the gcloud default credentials.</param>
+    /// <param name="isGoogle">
+    /// False for a custom endpoint, such as an emulator. The gcloud CLI's default credentials must not be sent to such an endpoint.
+    /// </param>
     /// <exception cref="InvalidDataException">The credentials file is invalid.</exception>
     /// <exception cref="CloudCredentialsException">No token could be obtained.</exception>
     public static async Task<GoogleCredentials?> FindAsync(
@@ -53,8 +57,8 @@ internal sealed class GoogleCredentials
     /// <summary>Returns a current access token.</summary>
     public ValueTask<string> GetTokenAsync(CancellationToken cancellationToken) => new(_tokens.GetAsync(cancellationToken));
 
-    // Set the universe domain explicitly. Otherwise, the SDK requests it from the metadata server and caches any failure until the process
-    // exits.
+    // Set the universe domain (the base domain of Google's APIs) explicitly. Otherwise, the SDK requests it from the Compute Engine
+    // metadata server and caches any failure until the process exits.
     private static GoogleCredential CreateMetadataProvider() => GoogleCredential.FromComputeCredential().CreateWithUniverseDomain("googleapis.com");
 
     private static string? FindGcloudFile(IReadOnlyDictionary<string, string> environment)

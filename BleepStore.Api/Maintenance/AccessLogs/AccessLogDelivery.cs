@@ -20,8 +20,8 @@ internal sealed record AccessLogSettings(TimeSpan Interval)
 }
 
 /// <summary>
-/// Writes buffered access logs to their target buckets periodically, when the buffer fills, and on shutdown. As in S3, delivery is best effort: a
-/// crash loses buffered lines.
+/// Writes buffered access logs to their target buckets periodically, when the buffer fills, and on shutdown. As in S3, delivery is best
+/// effort: a crash loses buffered lines.
 /// </summary>
 internal sealed partial class AccessLogDelivery(
     IMetadataStore metadata, BlobWriter blobs, EncryptionRules encryptions, AccessLogBuffer buffer, AccessLogPolicy permissions, AccessLogSettings settings,

@@ -4,9 +4,9 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Runs the orphan sweep (cleanup of blobs left by crashes), garbage collection, upload expiration, and lifecycle rules. They run only on
-/// the maintenance leader, the one server chosen for background work. No task delays readiness, and a failed pass is retried at the next
-/// interval.
+/// Runs four periodic tasks: cleanup of blobs left by crashes, garbage collection, upload expiration, and lifecycle rules. The tasks run
+/// only on the maintenance leader, the one server chosen for background work. The server does not wait for them before it reports that it
+/// is ready. A task that fails is retried at its next interval.
 /// </summary>
 internal sealed partial class BackgroundWork(
     BlobSweeper sweeper,

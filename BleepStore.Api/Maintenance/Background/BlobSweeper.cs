@@ -28,8 +28,8 @@ internal sealed partial class BlobSweeper(
     private (uint OldestBoot, long Timestamp)? _lastUploadCleanup;
 
     /// <summary>
-    /// Runs one pass and returns the number of blobs deleted. Listing the storage is expensive, so it happens in only two cases: a server
-    /// run (boot) has ended without a <see cref="CleanShutdown"/> record, or a quarantine has expired.
+    /// Runs one pass and returns the number of blobs deleted. Listing the storage is expensive, so a pass lists it in only two cases: a
+    /// server has stopped without recording a <see cref="CleanShutdown"/>, or a quarantine has expired.
     /// </summary>
     public async ValueTask<int> SweepAsync(CancellationToken cancellationToken)
     {
@@ -53,8 +53,9 @@ internal sealed partial class BlobSweeper(
         var due = history.Unswept.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value, now)).ToDictionary();
         if (time.GetUtcNow() - now.Earliest > MaxClockLead)
         {
-            // This server's clock is ahead. The code that removes old unfinished uploads from cloud storage computes their age from this
-            // clock, so it could remove recent uploads by mistake. Skip the pass until the clock is corrected.
+            // This server's clock is ahead of the database's or cluster's clock. RemoveUnfinishedAsync (below) uses the server's clock to
+            // decide which unfinished uploads in cloud storage are old, so it could remove recent uploads by mistake. Skip the pass until
+            // the clock is corrected.
             return 0;
         }
 
@@ -76,9 +77,9 @@ internal sealed partial class BlobSweeper(
     {
         var (seen, deleted, quarantined) = (0, 0, 0);
 
-        // A disk pool can hold surplus shards, which are pieces of a blob that the blob's metadata does not list. Deleting the blob can
-        // leave such a shard behind as an orphan. The boot (server run) that wrote the blob is therefore treated as having orphans, so that
-        // a later pass checks its blobs again.
+        // A disk pool stores each blob as pieces called shards. A shard is surplus if the blob's metadata does not list it, and deleting
+        // the blob can leave that shard behind. Orphans are tracked per boot (one run of a server). If a boot's blobs have surplus shards,
+        // treat the boot as having orphans, so that a later pass checks its blobs again.
         var unlisted = due.Where(entry => entry.Value.QuarantinedAt is null).Select(entry => entry.Key).ToHashSet();
         var bootsWithOrphans = pool is null ? [] : await PoolListing.FindBootsWithSurplusAsync(pool.Context, unlisted, cancellationToken);
         await foreach (var orphans in _scanner.ScanAsync(IsDue, cancellationToken))

@@ -5,7 +5,8 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Records at shutdown that this server left no unreferenced blobs, so that <see cref="BlobSweeper"/> does not list the storage to look for them.
+/// Records at shutdown that this server left no unreferenced blobs, so that <see cref="BlobSweeper"/> does not list the storage to look for
+/// them.
 /// </summary>
 internal sealed partial class CleanShutdown(IMetadataStore metadata, PendingBlobs pending, NodeBoot boot, TimeProvider time, ILogger<CleanShutdown> logger)
     : IHostedService

@@ -5,10 +5,10 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Delays garbage collection by a grace period, so that a database that is recovered to an earlier time still finds its blobs. Garbage
-/// rows, which list the data to delete, have a commit sequence number but no timestamp. To tell their age, this class stores a few
-/// checkpoints in the metadata, each mapping a sequence number to a time. The checkpoints survive restarts and leader changes. Not
-/// thread-safe.
+/// Delays garbage collection by a grace period. If the metadata database is restored to a time within that period, the blobs that it
+/// references still exist. The data to delete is listed in garbage rows, which have a commit sequence number but no timestamp. To determine
+/// the age of a row, this class stores a few checkpoints in the metadata, each mapping a sequence number to a time. The checkpoints survive
+/// restarts and leader changes. Not thread-safe.
 /// </summary>
 internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, TimeProvider time)
 {
@@ -41,7 +41,8 @@ internal sealed class DeletionGrace(IMetadataStore metadata, TimeSpan period, Ti
         var sequence = metadata.PublishedSequence;
         var (earliest, now) = await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken);
 
-        // Ignore checkpoints dated in the future. They were written while the clock was wrong and would prevent new checkpoints.
+        // Ignore checkpoints dated in the future. They were written while the clock was wrong. If they were kept, no checkpoint could be
+        // added until that date.
         var checkpoints = (stored ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Parse).Where(point => point.Ticks <= now.UtcTicks).ToList();
         var expired = checkpoints.FindLastIndex(point => earliest.UtcTicks - point.Ticks >= period.Ticks);
         _limit = expired < 0 ? 0 : checkpoints[expired].Sequence;

@@ -7,6 +7,8 @@ internal sealed record DeletionSettings(TimeSpan Quarantine, TimeSpan GracePerio
 {
     public static readonly DeletionSettings Default = new(TimeSpan.FromDays(7), TimeSpan.Zero);
 
-    /// <summary>How often to look for blobs to delete. With a long grace period, frequent polling would only add database requests.</summary>
+    /// <summary>
+    /// How often to look for blobs to delete. A longer grace period gives a longer interval, which saves database requests.
+    /// </summary>
     public TimeSpan CollectionInterval => TimeSpan.FromSeconds(Math.Clamp(GracePeriod.TotalSeconds / 60, 1, 60));
 }

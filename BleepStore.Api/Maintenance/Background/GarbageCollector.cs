@@ -10,9 +10,9 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Processes garbage rows, the metadata entries that list data to delete. Deletes each row's blobs once no reader uses them, and then
-/// deletes the row. Deletion is idempotent, so a crash between the two steps is harmless. <see cref="GarbageScheduler"/> retries entries
-/// that are in use or could not be deleted.
+/// Processes garbage rows, the metadata entries that list data to delete. When no reader is using a row's blobs, the collector deletes the
+/// blobs and then the row. Deletion is idempotent, so a crash between the two steps is harmless. <see cref="GarbageScheduler"/> retries
+/// entries that are in use or could not be deleted.
 /// </summary>
 #pragma warning disable CA1001 // The semaphore never allocates a wait handle.
 internal sealed partial class GarbageCollector(
@@ -26,12 +26,12 @@ internal sealed partial class GarbageCollector(
     TimeProvider time,
     ILogger<GarbageCollector> logger)
 {
-    // Each batch is committed together with client writes, so a large batch delays them. At 3,000 PUT/s, batches of 256 rows stalled writes
-    // for half a second. The deletions of one batch run concurrently and share their fsync calls.
+    // A batch of garbage rows is committed together with client writes, so a large batch delays those writes. At 3,000 PUT/s, batches of
+    // 256 rows stalled writes for half a second. The deletions of one batch run concurrently and share their fsync calls.
     private const int RowsPerCommand = 48;
 
-    // If several servers share a store, one of them collects all garbage, and each batch takes several round trips. Batches grow to this
-    // size while there is a backlog, so that the collecting server can keep up.
+    // If several servers share a store, one server collects the garbage of all of them, and each batch takes several database round trips.
+    // Batches grow to this size while there is a backlog, so that the collecting server can keep up.
     private const int MaxSharedRowsPerCommand = 768;
 
     // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.
@@ -58,7 +58,7 @@ internal sealed partial class GarbageCollector(
 
             var graceLimit = await _grace.GetLimitAsync(cancellationToken);
 
-            // Keep these reads in this order, or a concurrent reader could be missed. ReaderRegistry explains why.
+            // Keep the next three statements in this order, or a concurrent reader could be missed. ReaderRegistry explains why.
             var published = metadata.PublishedSequence;
             var upTo = Math.Min(readers.Oldest(published), graceLimit);
             var held = readers.Held();
@@ -76,7 +76,7 @@ internal sealed partial class GarbageCollector(
                 Log.NotDeleted(logger, count, _failure);
             }
 
-            // When a deleted bucket is collected, its uploads become new garbage rows, so another batch is needed.
+            // Collecting a deleted bucket adds a garbage row for each of its multipart uploads, so another batch is needed.
             return hasMore || entries.Exists(entry => entry.Kind == GarbageKind.Bucket);
         }
         finally

@@ -4,19 +4,21 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Chooses the garbage (deleted data that still occupies storage) to collect next. An entry has to wait while a reader uses its data. When
-/// the reader finishes, that entry is chosen before new entries. An entry that cannot be collected is skipped and retried periodically, so
-/// a slow reader, a backup or a failing disk does not block other garbage. Not thread-safe.
+/// Chooses the garbage (deleted data that still occupies storage) to collect next. A garbage entry must wait while a request is reading its
+/// data. When the read finishes, that entry is chosen before new entries. An entry that is blocked for another reason, such as a running
+/// backup or a failing disk, is skipped and retried periodically. In both cases, other entries are collected in the meantime. Not
+/// thread-safe.
 /// </summary>
 internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider time)
 {
-    // Most skipped entries are still in use when they are retried, so read many at a time to find the few that are not.
+    // Most skipped entries are still in use when they are retried, so a retry pass reads large pages to find the few that can be collected.
     private const int RowsPerRetryPage = 1000;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MaxRetryInterval = TimeSpan.FromMinutes(5);
 
-    // Entries that must wait because a reader is using their blob or upload. The list stays small because it holds only data that is being read.
+    // Entries that must wait because a reader is using their blob or upload. The list stays small because it holds only data that is being
+    // read.
     private readonly List<GarbageEntry> _held = [];
     private (long Sequence, int Ordinal)? _seen;
     private (long Sequence, int Ordinal)? _retryPosition;
@@ -26,7 +28,7 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
     private TimeSpan _retryDelay;
 
     /// <summary>Returns up to <paramref name="limit"/> entries that are not in use, and whether more may be available now.</summary>
-    /// <param name="upTo">Only garbage with a commit sequence number up to this value may be collected.</param>
+    /// <param name="upTo">The highest commit sequence number whose garbage may be collected.</param>
     /// <param name="held">The content that readers are using.</param>
     public async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> NextAsync(long upTo, HeldContents held, int limit, CancellationToken cancellationToken)
     {
@@ -143,7 +145,8 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
             return (free, HasMore: true);
         }
 
-        // A reader can keep entries in use for days, and every pass reads them again. To limit that cost, wait longer after a slow pass.
+        // A reader can keep entries in use for days, and every retry pass loads those entries again. To limit that cost, wait longer after
+        // a slow pass.
         var rest = Math.Clamp(10 * time.GetElapsedTime(_since).Ticks, RetryInterval.Ticks, MaxRetryInterval.Ticks);
         (_isInRetryPass, _since, _retryDelay) = (false, time.GetTimestamp(), TimeSpan.FromTicks(rest));
         return (free, HasMore: false);

@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Returns memory to the operating system after a burst of load. The GC and buffer pools would otherwise keep it indefinitely. A full collection is
-/// expensive, so it runs only when the server is idle. Trimming the native heap is cheap and also happens under load.
+/// Returns memory to the operating system after a burst of load. The GC and buffer pools would otherwise keep that memory indefinitely. A
+/// full collection is expensive, so it runs only when the server is idle. Trimming the native heap is cheap and also happens under load.
 /// </summary>
 /// <param name="allocatedBytes">Returns the total bytes that the process has allocated.</param>
 /// <param name="release">Releases unused memory.</param>

@@ -3,18 +3,18 @@ using System.Runtime.InteropServices;
 namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>
-/// Limits the memory that glibc's allocator retains. By default, glibc creates eight arenas per CPU, and each keeps its peak size. This
-/// server makes few native allocations, so using fewer arenas causes no contention.
+/// Limits the memory that glibc's allocator retains. By default, glibc creates eight arenas per CPU, and each arena stays at its peak size.
+/// This server makes few native allocations, so using fewer arenas causes no contention.
 /// </summary>
 internal static partial class NativeHeap
 {
-    // The mallopt option from malloc.h, its value, and the environment variable that overrides it.
+    // Each entry has a mallopt option (from malloc.h), the value to set, and the environment variable that overrides the value.
     private static readonly (int Option, int Value, string Variable)[] Bounds =
     [
         (-8, 2, "MALLOC_ARENA_MAX"),
 
         // Unless the next two thresholds are set, glibc raises them dynamically up to 64 MB and keeps that much free in each arena. The
-        // trim threshold is eight times glibc's initial value, because listings were 5% slower with the initial value.
+        // trim threshold is 1 MiB because object listings were 5% slower with glibc's initial value of 128 KiB.
         (-3, 128 << 10, "MALLOC_MMAP_THRESHOLD_"),
         (-1, 1 << 20, "MALLOC_TRIM_THRESHOLD_"),
     ];

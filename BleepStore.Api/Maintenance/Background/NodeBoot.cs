@@ -8,11 +8,14 @@ namespace BleepStore.Api.Maintenance.Background;
 
 /// <summary>A boot (one run of a server) and the range of blob ids that it writes.</summary>
 /// <remarks>
-/// Boot numbers repeat when a store is rolled back or cloned, so each boot also starts the sequence numbers of its blob ids at a random
-/// value. The metadata records that value, which lets <see cref="BlobSweeper"/> recognize the blobs that this copy of the store wrote.
+/// A blob id consists of a node number, a boot number and a sequence number. Boot numbers repeat when a store is rolled back or cloned. To
+/// keep ids unique, each boot starts its sequence numbers at a random value. The metadata records that value, which lets
+/// <see cref="BlobSweeper"/> recognize the blobs that this copy of the store wrote.
 /// </remarks>
-/// <param name="SequenceBase">The sequence number before that of the boot's first blob. It is 0 if the boot ran an older BleepStore
-/// release, which did not choose a random value.</param>
+/// <param name="SequenceBase">
+/// The random starting value. The boot's first blob has sequence number <c>SequenceBase + 1</c>. The value is 0 if the boot ran an older
+/// BleepStore release, which did not choose a random value.
+/// </param>
 internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)
 {
     private const ulong RangeLength = 1UL << 40;

@@ -6,10 +6,12 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Background;
 
-/// <summary>A blob that the metadata does not reference and that no running server is about to commit.</summary>
+/// <summary>
+/// A blob that the metadata does not reference. Blobs of running servers are excluded, because they may still gain a reference.
+/// </summary>
 /// <param name="Writer">
-/// The boot (server run) that left the blob behind. Null if the blob may belong to another copy of the metadata; such a blob is never
-/// deleted automatically.
+/// The boot (server run) that left the blob behind. Null if the blob may belong to another copy of the store, such as a clone. In that
+/// case, the blob is never deleted automatically.
 /// </param>
 internal sealed record Orphan(StoredBlob Blob, UnsweptBoot? Writer);
 
@@ -84,7 +86,7 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
         return orphans;
     }
 
-    // Run the lookups concurrently, because metadata engines shared by several servers combine them into one round trip.
+    // Run the lookups concurrently, so that a shared metadata database can be queried for all of them in one round trip.
     public static async ValueTask<List<StoredBlob>> FindUnreferencedAsync(IMetadataStore metadata, List<StoredBlob> blobs, CancellationToken cancellationToken)
     {
         var owners = await Task.WhenAll(blobs.Select(blob => metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken).AsTask()));

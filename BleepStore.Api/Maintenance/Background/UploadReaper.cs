@@ -7,7 +7,7 @@ namespace BleepStore.Api.Maintenance.Background;
 /// Aborts multipart uploads that have been idle for too long. Also deletes expired request results. The metadata stores the result of a
 /// request for a while, so that a retry of the request is not applied twice.
 /// </summary>
-/// <param name="lease">The maximum time since the last part was uploaded. Zero disables expiration.</param>
+/// <param name="lease">How long an upload may go without receiving a part. Zero disables expiration.</param>
 internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, TimeProvider time)
 {
     private const int UploadsPerPass = 100;
@@ -50,7 +50,9 @@ internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, Time
     }
 
     /// <summary>Deletes one batch of expired request results. Returns false when no expired results remain.</summary>
-    /// <remarks>Does nothing unless the metadata engine is shared. Other engines delete expired results during writes.</remarks>
+    /// <remarks>
+    /// Applies only to metadata engines that several servers can share. Other engines delete expired results during writes.
+    /// </remarks>
     public async ValueTask<bool> ForgetResultsAsync(CancellationToken cancellationToken)
         => metadata.IsShared
             && await metadata.ExecuteAsync(new ForgetExpiredResults { Time = (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest }, cancellationToken);

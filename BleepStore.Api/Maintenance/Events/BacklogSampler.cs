@@ -6,7 +6,7 @@ namespace BleepStore.Api.Maintenance.Events;
 
 /// <summary>
 /// Measures the outbox (the queue of undelivered events) on a server that does not deliver events. It normally measures only when
-/// <see cref="RequestSample"/> is called. While a target's backlog is full, it measures continuously.
+/// <see cref="RequestSample"/> is called. While the backlog of any event target (a delivery destination) is full, it measures continuously.
 /// </summary>
 internal sealed class BacklogSampler(DispatchContext context, ImmutableArray<string> targets)
 {

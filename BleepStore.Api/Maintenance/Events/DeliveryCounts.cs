@@ -15,7 +15,7 @@ internal sealed class TargetCounts
 
     public long Rejected => Interlocked.Read(ref _rejected);
 
-    /// <summary>The total time from creation to acknowledgment across all delivered events.</summary>
+    /// <summary>The sum of the latencies of all delivered events. Each latency is the time from creation to acknowledgment.</summary>
     public TimeSpan Latency => new(Interlocked.Read(ref _latencyTicks));
 
     /// <summary>The reason delivery is paused, or null if it is running.</summary>
@@ -42,7 +42,10 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
         ? new(target, counts.Delivered, counts.Rejected, counts.PauseReason)
         : new(target, Delivered: 0, Rejected: 0, PauseReason: null);
 
-    /// <summary>Forgets which targets are paused, because this server has stopped delivering and will not see them recover.</summary>
+    /// <summary>
+    /// Clears the paused state of all targets. Call this when the server stops delivering events, because it can then no longer detect that
+    /// a target has recovered.
+    /// </summary>
     public void ClearPauses()
     {
         foreach (var counts in _targets.Values)

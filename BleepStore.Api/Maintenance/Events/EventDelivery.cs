@@ -11,7 +11,7 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Events;
 
 /// <summary>Event targets and delivery settings.</summary>
-/// <param name="Targets">The name and sink factory of each target.</param>
+/// <param name="Targets">Each target's name, and a factory for its sink (the client that sends events to the target).</param>
 /// <param name="GlobalTarget">The target that receives all events, if any.</param>
 /// <param name="Dispatch">Retry and queue limits.</param>
 internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEventSink> Create)> Targets, string? GlobalTarget, DispatchSettings Dispatch)
@@ -28,19 +28,22 @@ internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEvent
     /// <summary>The Redis targets that get their client from dependency injection.</summary>
     public ImmutableArray<(string Name, SinkSettings Settings)> RedisTargets { get; init; } = [];
 
-    /// <summary>For each target that is restricted to certain accounts, the IDs or numbers of those accounts.</summary>
+    /// <summary>
+    /// Maps a target's name to the accounts that may use the target, given as canonical IDs or 12-digit account numbers. Unrestricted
+    /// targets have no entry.
+    /// </summary>
     public ImmutableDictionary<string, ImmutableArray<string>> TargetAccounts { get; init; } = ImmutableDictionary<string, ImmutableArray<string>>.Empty;
 
     public static readonly DeliverySettings None = new([], GlobalTarget: null, new DispatchSettings());
 }
 
-/// <summary>Replaces a target's sink factory with one that uses the host's services.</summary>
+/// <summary>Replaces a target's sink factory with a factory that uses dependency injection.</summary>
 internal sealed record HostedSink(string Target, Func<IEventSink> Create);
 
 /// <summary>
 /// Delivers events in the background from the outbox, the queue of undelivered events in the metadata. If several servers share a store,
-/// only the maintenance leader delivers events, and its heartbeats report the delivery state to the other servers. Stays idle if there are
-/// no targets, subscribers or pending events.
+/// only the maintenance leader (the server chosen for background work) delivers events. Its heartbeats report the delivery state to the
+/// other servers. This service stays idle if there are no targets, subscribers or pending events.
 /// </summary>
 internal sealed class EventDelivery : BackgroundService
 {
@@ -88,8 +91,8 @@ internal sealed class EventDelivery : BackgroundService
     }
 
     /// <summary>
-    /// Returns a message about the first target that is paused or, if none is paused, the first target whose backlog is full. Returns null
-    /// if delivery is healthy.
+    /// Describes a delivery problem, or returns null if delivery is healthy. Reports the first paused target if there is one, and otherwise
+    /// the first target whose backlog is full.
     /// </summary>
     public string? FindPauseReason() => GetTargets().FirstOrDefault(target => target.PauseReason is not null) is { } paused
         ? $"{paused.Name}: {paused.PauseReason}"

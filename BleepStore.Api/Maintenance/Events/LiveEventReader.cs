@@ -6,8 +6,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Events;
 
 /// <summary>
-/// Moves events from the outbox (the queue of undelivered events) to this server's subscribers, and deletes the events of subscriptions
-/// that have ended on any server. It polls only while this server has a subscriber.
+/// Moves events from the outbox (the queue of undelivered events) to this server's subscribers, the clients that stream events. When a
+/// subscription ends on any server, also deletes the events that are still queued for it. The outbox is polled only while this server has a
+/// subscriber.
 /// </summary>
 internal sealed class LiveEventReader(LiveEvents live, DispatchContext context)
 {

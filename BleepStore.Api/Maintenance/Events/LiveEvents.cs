@@ -9,18 +9,20 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Events;
 
-/// <summary>A streamed event: its outbox rows (one per key of a batch delete) and its JSON document.</summary>
+/// <summary>
+/// A streamed event, with its JSON document and its rows in the outbox (the queue of undelivered events). A batch delete has one row for
+/// each object key.
+/// </summary>
 internal sealed record LiveEvent(ImmutableArray<OutboxEvent> Rows, ReadOnlyMemory<byte> Body);
 
 /// <summary>
-/// Tracks the clients (subscribers) that stream events.
-/// A server with subscribers creates a temporary event target, its "live target", and announces
-/// the target in the heartbeat that it writes to the shared database.
-/// Every server then queues all events for that target, and <see cref="LiveEventReader"/> consumes them. Thread-safe.
+/// Tracks subscribers, the clients that stream events. A server with subscribers creates a temporary event destination called a live
+/// target. The server announces its live target in the heartbeat that it writes to the shared database. Every server then adds that target
+/// to each event that it queues, and <see cref="LiveEventReader"/> consumes those events. Thread-safe.
 /// </summary>
 internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, NodeBoot boot)
 {
-    /// <summary>The metric label for all live targets. Earlier releases also used it as the target's name.</summary>
+    /// <summary>The metric label for all live targets. Earlier releases also gave this name to the live target itself.</summary>
     public const string Name = "live";
 
     // A subscriber that falls behind by more than this many events loses the oldest ones.
@@ -32,7 +34,7 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
     private ImmutableArray<string> _peerTargets = [];
     private int _sessions;
 
-    /// <summary>This server's live target, or null if it has no subscribers. A name is never reused.</summary>
+    /// <summary>The name of this server's live target, or null if the server has no subscribers. Names are never reused.</summary>
     public string? OwnTarget { get; private set; }
 
     /// <summary>The live targets of all servers.</summary>
@@ -75,7 +77,7 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
 
     public void Publish(LiveEvent next)
     {
-        // Send the event only to subscribers that connected before it was committed.
+        // Send the event only to subscribers that connected before the event was committed.
         foreach (var subscriber in _subscribers.Where(subscriber => next.Rows[0].Sequence > subscriber.Start))
         {
             subscriber.Channel.Writer.TryWrite(next);
