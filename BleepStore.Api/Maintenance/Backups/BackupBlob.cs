@@ -10,13 +10,13 @@ namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>A blob that a snapshot references.</summary>
 /// <param name="Key">
-/// Identifies the blob within the backup. It is a hash of the blob ID, length, ETag and encryption salt. The blob ID alone is not unique:
-/// in earlier releases, a store that was restored from an older copy reused IDs. In snapshot format 1, the key is the blob ID.
+/// Identifies the blob within the backup. It is a hash of the blob ID, length, ETag and encryption salt. The blob ID alone is not unique,
+/// because earlier releases reused IDs after a store was restored from an older copy. In snapshot format 1, the key is the blob ID.
 /// </param>
 /// <param name="Length">The size in bytes; for encrypted data, the size of the ciphertext.</param>
 /// <param name="Md5">
-/// The expected digest in hex, or empty if the digest is not checked. In snapshot format 1, two objects can have the same blob ID, and
-/// the digest detects that the backup holds the data of the wrong object.
+/// The expected digest in hex, or empty if the digest is not checked. Only snapshot format 1 needs this check. In that format, two objects
+/// can have the same blob ID, so a lookup could return the wrong object's data.
 /// </param>
 internal readonly record struct BackupBlob(UInt128 Key, BlobId Id, long Length, string Md5)
 {

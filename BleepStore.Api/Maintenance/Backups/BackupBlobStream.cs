@@ -5,8 +5,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Reads a blob from packs, the backup's data files. Each piece of the blob is verified before it is returned. If a piece is corrupt, another copy of it
-/// is tried.
+/// Reads a blob from packs, the backup's data files. Each piece of the blob is verified before it is returned. If a piece is corrupt,
+/// another copy of it is tried.
 /// </summary>
 /// <param name="loaded">A pack that is already in memory, if any.</param>
 internal sealed class BackupBlobStream(PackCatalog catalog, BackupBlob blob, (CatalogPack? Pack, ReadOnlyMemory<byte> Data) loaded = default) : ReadOnlyStream

@@ -22,10 +22,12 @@ internal sealed partial class BackupJobs : IAsyncDisposable
     /// <summary>The target of the current or most recent run.</summary>
     public string? Target { get; private set; }
 
-    /// <summary>The snapshot that the run wrote. Null until the run finishes.</summary>
+    /// <summary>The name of the snapshot that the most recent run wrote. Null until that run finishes.</summary>
     public string? Snapshot { get; private set; }
 
-    /// <summary>Starts a backup, or returns false if one is running. Takes ownership of the target in both cases.</summary>
+    /// <summary>
+    /// Starts a backup, or returns false if one is running. In both cases, this class disposes <paramref name="target"/>.
+    /// </summary>
     public async ValueTask<bool> TryStartAsync(IBackupTarget target, BackupSettings settings)
     {
         var started = Slot.TryStart((run, cancellationToken) => RunAsync(target, settings, run, cancellationToken));
@@ -74,7 +76,7 @@ internal sealed partial class BackupJobs : IAsyncDisposable
 
     private static partial class Log
     {
-        [LoggerMessage(1241, LogLevel.Error, "Backup found {Finding}")]
+        [LoggerMessage(1241, LogLevel.Error, "Found a problem during a backup: {Finding}")]
         public static partial void CorruptionFound(ILogger logger, Finding finding);
 
         [LoggerMessage(1242, LogLevel.Information, "Backup to {Target} ended ({State}): {Records} objects and parts, {Blobs} blobs ({Bytes} bytes) copied, {Damaged} errors")]

@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// The file names in a backup target. <c>{run}</c> is the start time of a backup run. Files with any other name are never read, replaced or deleted.
+/// Defines the names of the files in a backup target. Files whose names do not match the patterns below are never read, replaced or
+/// deleted. <c>{run}</c> is the name of a backup run, which is the run's start time.
 /// </summary>
 /// <remarks>
 /// <code>

@@ -12,9 +12,8 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// </summary>
 /// <remarks>
 /// Each process that wants the lock writes its own lock file and then checks for other lock files, so the target needs no conditional
-/// writes. The process deletes any stale lock file that it finds. If the process that wrote the stale file is still running, that process
-/// detects the deletion in <see cref="EnsureHeldAsync"/>. A new lock file is empty, so that it can be created on a full disk. A full target
-/// can therefore still be pruned.
+/// writes. Stale lock files are deleted during this check. If the owner of a deleted file is still running, the owner detects the loss in
+/// <see cref="EnsureHeldAsync"/>. A new lock file is empty, so that a target on a full disk can still be locked and pruned.
 /// </remarks>
 internal sealed class BackupLock(BackupRepository repository, TimeProvider time) : IAsyncDisposable
 {
@@ -23,8 +22,8 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time)
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
     private static readonly string Host = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Environment.MachineName)), 0, 8);
 
-    // The process ID in a lock file's name does not prove that this process holds the lock: a failed release leaves the file behind, and a restarted
-    // container gets the same process ID.
+    // The lock files that this process holds. Finding this process's ID in a file name is not enough: the file may remain from a failed
+    // unlock, or from before a container restart that reused the process ID.
     private static readonly ConcurrentDictionary<string, bool> HeldByThisProcess = [];
 
     private readonly CancellationTokenSource _released = new();
@@ -58,7 +57,7 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time)
             + $"If it crashed on another host, its lock expires within {Lifetime.TotalMinutes} minutes.");
     }
 
-    /// <summary>Call before committing a snapshot or deleting a file.</summary>
+    /// <summary>Checks that the lock is still held. Call before writing a snapshot's manifest or deleting a file.</summary>
     /// <exception cref="BackupTargetException">The lock was removed.</exception>
     public async Task EnsureHeldAsync(CancellationToken cancellationToken)
     {

@@ -14,10 +14,10 @@ internal sealed record BackupOptions
     /// <summary>The number of complete snapshots to keep, or 0 to keep all.</summary>
     public required int Keep { get; init; }
 
-    /// <summary>The read rate limit for object data in bytes per second, or 0 for none.</summary>
+    /// <summary>The maximum rate for reading object data, in bytes per second, or 0 for no limit.</summary>
     public required long Rate { get; init; }
 
-    /// <summary>Whether to access S3 targets with the role of the pod, task or instance.</summary>
+    /// <summary>Whether to access S3 targets with the IAM role of the pod, task or instance.</summary>
     public bool UseManagedIdentity { get; init; }
 
     [MemberNotNullWhen(true, nameof(Target))]

@@ -13,9 +13,12 @@ internal readonly record struct BackupPackEntry(UInt128 Key, long Offset, int Le
     public bool Matches(ReadOnlySpan<byte> data) => Crc32C.Append(0, data) == Checksum;
 }
 
-/// <summary>Builds a pack in memory: one file with up to <see cref="DataSize"/> bytes from many blobs. A file per blob would be slow.</summary>
+/// <summary>
+/// Builds a pack in memory. A pack is a backup file that holds up to <see cref="DataSize"/> bytes from many blobs. Writing a separate file
+/// for each blob would be slow.
+/// </summary>
 /// <remarks>
-/// All numbers except the key are little-endian.
+/// The file format follows. The key is big-endian, and all other numbers are little-endian.
 /// <code>
 /// data      the concatenated pieces
 /// index     32 bytes per piece: key (16), offset in the blob (u64), length (u32), CRC-32C (u32)

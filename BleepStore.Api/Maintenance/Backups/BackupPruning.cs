@@ -9,21 +9,21 @@ internal sealed record PruneResult(
     IReadOnlyList<string> Removed, IReadOnlyList<string> Incomplete, IReadOnlyList<string> Corrupt, IReadOnlyList<string> KeptForRootKey, int TimelineCount, long FreedBytes);
 
 /// <summary>
-/// Carries out a <see cref="RetentionPlan"/>. Deletes expired snapshots and unused files, and compacts the packs (files of object data)
-/// in which most data is unused. Pruning can be interrupted at any point. Files newer than the latest snapshot are kept so that an
+/// Carries out a <see cref="RetentionPlan"/>. Deletes expired snapshots and unused files. Also compacts packs (files of object data) that
+/// contain mostly unused data. Pruning can be interrupted at any point. Files newer than the latest snapshot are kept so that an
 /// interrupted backup can resume.
 /// </summary>
-/// <param name="targetLock">The target's lock, which must be acquired before the catalog is loaded. Null for a dry run.</param>
+/// <param name="targetLock">The lock on the backup target, which must be acquired before the catalog is loaded. Null for a dry run.</param>
 internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
 {
     private readonly BackupRepository _repository = catalog.Repository;
     private long _freedBytes;
 
-    /// <summary>Prunes a target outside a backup run.</summary>
+    /// <summary>Prunes a backup target as a standalone operation, without running a backup.</summary>
     public static async Task<PruneResult> PruneAsync(
         BackupRepository repository, RetentionPolicy policy, bool isDryRun, TimeProvider time, CancellationToken cancellationToken)
     {
-        // A target without snapshots may be a mistyped path. Return early, so that no lock file is created there.
+        // If the target has no snapshots, its path may be mistyped. Return early, so that no lock file is created there.
         if ((await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty)
         {
             return new PruneResult([], [], [], [], TimelineCount: 0, FreedBytes: 0);
@@ -66,7 +66,7 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         var sparse = new List<CatalogPack>();
         foreach (var pack in catalog.Packs.Where(pack => !BackupLayout.IsNewerThan(pack.File.Name, latest)))
         {
-            // If any snapshot is missing data, keep the corrupt packs. They may hold the only surviving parts of that data.
+            // Keep corrupt packs while any snapshot is incomplete. They may hold the only remains of the snapshot's missing data.
             if ((!pack.HasIndex || pack.IsIntact == false) && plan.Incomplete.Count > 0)
             {
                 continue;

@@ -8,10 +8,10 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// A record of a server's last backup to a target, kept in the store's metadata. Comparing the receipt with the target's snapshots reveals
-/// whether the target was wiped or the store was rolled back.
+/// Records a store's most recent backup to one backup target. The receipt is kept in the store's metadata. Comparing the receipt with the
+/// target's snapshots reveals whether the target was wiped or the store was rolled back.
 /// </summary>
-/// <param name="LastSuccess">The point in time of the latest complete snapshot, if any.</param>
+/// <param name="LastSuccess">The time at which the latest complete snapshot was taken, or null if there is none.</param>
 internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSuccess = null)
 {
     // The target name is hashed because some metadata engines limit the length of a row key.

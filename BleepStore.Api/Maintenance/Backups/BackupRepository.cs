@@ -23,8 +23,8 @@ internal sealed class BackupRepository(IBackupTarget target)
         => target.ListAsync(folder, cancellationToken).Where(file => BackupLayout.IsBackupFile(file.Name));
 
     /// <summary>
-    /// Assigns an unused target to a store by writing the store's ID to the target's identity file. If that file is lost or corrupt, it is
-    /// rebuilt from the snapshot manifests.
+    /// Checks that the backup target belongs to the given store, whose ID must match the target's identity file. An unused target is
+    /// assigned to the store. If the identity file is lost or corrupt, it is rebuilt from the snapshot manifests.
     /// </summary>
     /// <exception cref="BackupTargetException">The target belongs to another store or program.</exception>
     public async Task ClaimAsync(string storeId, CancellationToken cancellationToken)
@@ -57,7 +57,9 @@ internal sealed class BackupRepository(IBackupTarget target)
     }
 
     /// <summary>Returns the name of the latest snapshot that matches a selector.</summary>
-    /// <param name="selector">A name, a name prefix or a time. A time matches the snapshots at or before it. Null matches any snapshot.</param>
+    /// <param name="selector">
+    /// A snapshot name, a name prefix or a time. A time matches the snapshots at or before it. Null matches any snapshot.
+    /// </param>
     /// <exception cref="BackupTargetException">No snapshot matches.</exception>
     public async Task<string> SelectSnapshotAsync(string? selector, CancellationToken cancellationToken)
     {
@@ -71,7 +73,10 @@ internal sealed class BackupRepository(IBackupTarget target)
             ?? throw new BackupTargetException($"There is no snapshot {selector} in {target.Name}. Snapshots range from {names[0]} to {names[^1]}.");
     }
 
-    /// <summary>Applies a selector to names that are ordered oldest first. See <see cref="SelectSnapshotAsync"/>.</summary>
+    /// <summary>
+    /// Returns the latest name that matches a selector (see <see cref="SelectSnapshotAsync"/>), or null if none matches. The names must be
+    /// ordered oldest first.
+    /// </summary>
     public static string? FindSnapshot(ImmutableArray<string> names, string? selector)
     {
         var isTime = DateTimeOffset.TryParse(selector, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
@@ -119,7 +124,7 @@ internal sealed class BackupRepository(IBackupTarget target)
                 : null;
     }
 
-    /// <summary>Commits a snapshot. All files it needs must already be durable.</summary>
+    /// <summary>Writes the manifest, which completes a snapshot. All other files of the snapshot must already be durable.</summary>
     public ValueTask WriteManifestAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
         => target.WriteAsync(
             BackupLayout.ManifestOf(manifest.Name),
@@ -137,7 +142,9 @@ internal sealed class BackupRepository(IBackupTarget target)
         await target.WriteAsync(file, bytes.GetBuffer().AsMemory(0, (int)bytes.Length), cancellationToken);
     }
 
-    /// <summary>Reads the rows of a chunk, which is one of a snapshot's metadata files. Returns null if the file is missing or corrupt.</summary>
+    /// <summary>
+    /// Reads the rows of a chunk, which is one of a snapshot's metadata files. Returns null if the file is missing or corrupt.
+    /// </summary>
     public async ValueTask<List<SnapshotRow>?> FindChunkAsync(MetadataChunk chunk, CancellationToken cancellationToken)
     {
         if (await ReadAllAsync(chunk.File, cancellationToken, chunk.Length) is not { } packed)

@@ -14,13 +14,13 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <summary>Options for one backup run.</summary>
 /// <param name="Keep">The number of complete snapshots to keep, including the new one, or null to keep all.</param>
 /// <param name="WithRootKey">True to include the root key, which encrypts the store's secrets, in the snapshot.</param>
-/// <param name="BytesPerSecond">The read rate limit for object data, or 0 for none.</param>
-/// <param name="IsScheduled">True if the schedule started the run, rather than an operator.</param>
+/// <param name="BytesPerSecond">The maximum rate for reading object data, or 0 for no limit.</param>
+/// <param name="IsScheduled">True for a scheduled run, and false for a run that an operator started.</param>
 internal sealed record BackupSettings(int? Keep = null, bool WithRootKey = false, long BytesPerSecond = 0, bool IsScheduled = false);
 
 /// <summary>
-/// Backs up a live store. It writes a point-in-time view of the metadata first, then the blobs that the target lacks, and the
-/// snapshot's manifest last. An interrupted run leaves earlier snapshots intact, and the next run reuses the packs (files of object
+/// Backs up a live store. It writes a point-in-time view of the metadata first, then the blobs that are not yet in the backup target, and
+/// the snapshot's manifest last. An interrupted run leaves earlier snapshots intact, and the next run reuses the packs (files of object
 /// data) that were already written.
 /// </summary>
 internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage storage, ReaderRegistry readers, RootKey? rootKey, TimeProvider time)
@@ -29,12 +29,14 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     public string Location { get; init; } = "";
 
     /// <summary>
-    /// Detects whether the metadata is stale or is a clone of another store's. Such a store has probably inherited the original store's
-    /// backup settings, so it must not prune the target or run scheduled backups.
+    /// Detects whether this store's metadata is outdated or was cloned from another store. In either case, the backup settings were
+    /// probably copied from the original store, so this store must not prune the target or run scheduled backups.
     /// </summary>
     public StorageOwnership? Ownership { get; init; }
 
-    /// <summary>The server's write queue. Null if the store is open read-only, in which case no <see cref="BackupReceipt"/> is saved either.</summary>
+    /// <summary>
+    /// The server's write queue. Null if the store is open read-only. A backup of a read-only store saves no <see cref="BackupReceipt"/>.
+    /// </summary>
     public WriteQueue? Writes { get; init; }
 
     public Task<BackupReceipt?> FindReceiptAsync(IBackupTarget target, CancellationToken cancellationToken)
@@ -95,8 +97,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         await repository.WriteManifestAsync(manifest, cancellationToken);
         if (receipt is not null)
         {
-            // Record the snapshot in the store's metadata even if the run is canceled. If the target had a snapshot that the store has no
-            // record of, the next backup would conclude that the store was rolled back (see Timelines).
+            // Record the snapshot in the store's metadata even if the run is canceled. Without this record, the next backup would find an
+            // unknown snapshot in the target and conclude that the store was rolled back (see Timelines).
             await BackupReceipt.SaveAsync(metadata, receipt, manifest, time.GetUtcNow(), CancellationToken.None);
         }
 

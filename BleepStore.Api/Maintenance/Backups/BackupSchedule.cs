@@ -4,8 +4,8 @@ using BleepStore.Api.Maintenance.Presence;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Starts a backup every <c>backup.interval</c> on the maintenance leader, the one server that runs background maintenance. The interval counts from this
-/// store's latest snapshot in the target, so a restart neither repeats nor delays a backup.
+/// Starts a backup every <c>backup.interval</c> on the maintenance leader, the one server that runs background maintenance. The interval is
+/// measured from this store's latest snapshot in the backup target, so a restart neither repeats nor delays a backup.
 /// </summary>
 internal sealed partial class BackupSchedule(
     BackupJobs jobs,
@@ -19,7 +19,8 @@ internal sealed partial class BackupSchedule(
 {
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(10);
 
-    // The longest sleep between checks of the target. It limits how long a lost target, a clock change or a leadership change goes unnoticed.
+    // The maximum time between checks of the backup target. Within this time, the schedule notices an unavailable target, a clock change or
+    // a leadership change.
     private readonly TimeSpan _retryDelay = Min(options.Interval, TimeSpan.FromMinutes(5));
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

@@ -12,7 +12,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
 
     public string Name => "backup";
 
-    /// <summary>The point in time of the latest complete snapshot, if known.</summary>
+    /// <summary>The time at which the latest complete snapshot was taken, if known.</summary>
     public DateTimeOffset? LastSuccess => _state.LastSuccess;
 
     public bool HasFailed => _state is { HasFailed: true } or { IsTargetDown: true };
@@ -27,7 +27,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         => !options.IsScheduled || (BackupTargets.IsValid(options.Target) && BackupTargets.Normalize(options.Target) == BackupTargets.Normalize(target));
 
     /// <summary>Records the outcome of a run.</summary>
-    /// <param name="snapshot">The snapshot it wrote, if any.</param>
+    /// <param name="snapshot">The snapshot that the run wrote, if any.</param>
     public void RecordRun(SnapshotManifest? snapshot, bool hasFailed) => Update(state => state with
     {
         LastSuccess = snapshot is { Damaged: 0 } ? snapshot.TakenAt : state.LastSuccess,
@@ -45,7 +45,10 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         IsTargetDown = false,
     });
 
-    /// <summary>Recovers the backup age after a restart, even if the target is unavailable.</summary>
+    /// <summary>
+    /// Takes <see cref="LastSuccess"/> from the store's own record of its last backup. The backup age is then known after a restart, even
+    /// if the target is unavailable.
+    /// </summary>
     public void RecordReceipt(BackupReceipt? receipt) => Update(state => state with { LastSuccess = state.LastSuccess ?? receipt?.LastSuccess });
 
     /// <summary>Records that the schedule could not read the target.</summary>
@@ -67,7 +70,7 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
         }
 
         return state.LeaderSince is { } since && time.GetUtcNow() - (state.LastSuccess ?? since) > (2 * options.Interval) + Slack
-            ? "No backup has completed for more than twice backup.interval. See GET /admin/backup."
+            ? "No backup has completed in more than two backup intervals (backup.interval). See GET /admin/backup."
             : null;
     }
 

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Reads all data that the snapshots need and reports what cannot be restored, by snapshot and object.</summary>
+/// <summary>Reads all data that the snapshots need. For each snapshot, reports the objects that cannot be restored.</summary>
 internal sealed class BackupVerification(BackupRepository repository)
 {
     /// <summary>Verifies every snapshot. Never deletes or replaces backup data.</summary>
@@ -48,7 +48,8 @@ internal sealed class BackupVerification(BackupRepository repository)
 
     private static async Task RepairAsync(PackCatalog catalog, BackupBlobSet lost, CancellationToken cancellationToken)
     {
-        // The scan stops reading a blob at its first corrupt piece. Verify the packs that contain the blob's remaining pieces now.
+        // PackScan stops reading a blob at its first corrupt piece, so the packs that hold the blob's later pieces may not have been read.
+        // Verify those packs now.
         var buffer = new byte[BackupPack.MaxSize];
         foreach (var pack in catalog.Packs.Where(pack => pack.IsIntact is null && catalog.ListEntries(pack).Exists(entry => lost.Find(entry.Key).Count > 0)))
         {

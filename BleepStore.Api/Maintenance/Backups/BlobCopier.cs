@@ -10,8 +10,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Copies the blobs that the target lacks, splitting large blobs into pieces and combining the pieces into pack files. Unreadable blobs are reported and
-/// skipped.
+/// Copies the blobs that are not yet in the backup target. Large blobs are split into pieces, and the pieces of many blobs are combined
+/// into files called packs. Unreadable blobs are reported and skipped.
 /// </summary>
 internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage storage, SnapshotWriter snapshot, Throttle throttle) : IDisposable
 {

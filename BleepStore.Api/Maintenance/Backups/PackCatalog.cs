@@ -11,7 +11,7 @@ internal sealed class CatalogPack(int number, BackupFile file, bool hasIndex)
 
     public BackupFile File => file;
 
-    /// <summary>False if the index is corrupt, which leaves the contents unknown.</summary>
+    /// <summary>False if the index at the end of the pack file is corrupt. The pack's contents are then unknown.</summary>
     public bool HasIndex => hasIndex;
 
     /// <summary>Whether every entry matches its checksum. Null until the data has been read.</summary>
@@ -19,8 +19,8 @@ internal sealed class CatalogPack(int number, BackupFile file, bool hasIndex)
 }
 
 /// <summary>
-/// An index of the data that a backup target currently holds. It is built by reading the packs (files of object data) themselves. The
-/// index is a temporary SQLite database, so memory use does not grow with the number of objects. Thread-safe.
+/// A catalog of the data that a backup target currently holds. It is built by reading the index at the end of each pack. The catalog is a
+/// temporary SQLite database, so memory use does not grow with the number of objects. Thread-safe.
 /// </summary>
 internal sealed class PackCatalog : IDisposable
 {
@@ -64,7 +64,10 @@ internal sealed class PackCatalog : IDisposable
         }
     }
 
-    /// <summary>Reads the index of every pack, and the data of packs that are marked as corrupt. Call once, before any other member.</summary>
+    /// <summary>
+    /// Reads the index of every pack. If a pack is marked as corrupt, also verifies its data to find the intact entries. Call this method
+    /// once, before using any other member.
+    /// </summary>
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
         var files = (await _repository.ListAsync(BackupLayout.Packs, cancellationToken).ToListAsync(cancellationToken))

@@ -3,13 +3,18 @@ using BleepStore.Api.Maintenance.Integrity;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Reads a set of blobs one pack (backup data file) at a time. This takes one request for each pack instead of one for each blob.</summary>
+/// <summary>
+/// Reads a set of blobs from a backup. Blobs are stored together in files called packs. Reading each pack whole takes one request per pack
+/// instead of one per blob.
+/// </summary>
 internal static class PackScan
 {
     private const int ConcurrentPacks = 3;
     private const int ConcurrentBlobsPerPack = 32;
 
-    /// <summary>Passes each pending blob to <paramref name="consume"/>. Blobs that are missing or corrupt remain in <paramref name="pending"/>.</summary>
+    /// <summary>
+    /// Passes each pending blob to <paramref name="consume"/>. Blobs that are missing or corrupt remain in <paramref name="pending"/>.
+    /// </summary>
     public static async Task RunAsync(
         PackCatalog catalog, BackupBlobSet pending, Func<BackupBlob, Stream, CancellationToken, Task> consume, CheckRun progress, CancellationToken cancellationToken)
     {

@@ -2,15 +2,18 @@ using BleepStore.Api.Maintenance.Integrity;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Checks the snapshot that an incremental backup builds on, and reports what the target has lost since that snapshot was written.</summary>
+/// <summary>
+/// Checks the parent snapshot, which is the snapshot that an incremental backup builds on. Reports any of the parent's data that has since
+/// become missing or corrupt in the backup target.
+/// </summary>
 /// <param name="manifest">The previous snapshot of this copy of the store (see <see cref="Timelines"/>), or null if there is none.</param>
 internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? manifest)
 {
     private long _lost;
 
     /// <summary>
-    /// The parent's chunks (metadata files) by hash. A corrupt chunk is rewritten under the same name, which repairs every snapshot that
-    /// shares it.
+    /// The parent's chunks (metadata files) by hash. If the new backup needs a chunk that is corrupt, it rewrites the file under the same
+    /// name. This repairs every snapshot that shares the chunk.
     /// </summary>
     public Dictionary<string, (MetadataChunk Chunk, bool IsIntact)> Chunks { get; } = [];
 

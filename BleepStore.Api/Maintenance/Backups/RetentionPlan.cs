@@ -3,14 +3,17 @@ using BleepStore.Api.Maintenance.Backups.Targets;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>Selects the snapshots to prune.</summary>
-/// <param name="Keep">The number of complete snapshots to keep in each timeline (the snapshots that one copy of the store wrote).</param>
+/// <param name="Keep">
+/// The number of complete snapshots to keep in each timeline. A timeline is the series of snapshots written by one copy of the store, such
+/// as the original or a clone.
+/// </param>
 /// <param name="Timeline">The only timeline to prune, or null for all.</param>
 /// <param name="MergeTimelines">True to treat all snapshots as one timeline.</param>
 internal sealed record RetentionPolicy(int Keep, string? Timeline = null, bool MergeTimelines = false);
 
 /// <summary>
-/// Decides which snapshots can be removed and which files the remaining snapshots need, without changing the target. A snapshot is removed only
-/// if enough newer snapshots are complete: their metadata is intact and all their blobs are present.
+/// Decides which snapshots can be removed and which files the remaining snapshots need, without changing the target. A snapshot is removed
+/// only if enough newer snapshots are complete: their metadata is intact and all their blobs are present.
 /// </summary>
 internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
 {
@@ -23,11 +26,11 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     /// <summary>Snapshots that are kept but cannot be fully restored.</summary>
     public List<string> Incomplete { get; } = [];
 
-    /// <summary>The incomplete snapshots that were complete when they were written.</summary>
+    /// <summary>The snapshots in <see cref="Incomplete"/> that were intact when written and have lost data since.</summary>
     public List<string> Corrupt { get; } = [];
 
     /// <summary>
-    /// Snapshots that would have been removed, but contain the last copy of a root key. That key is needed to decrypt the secrets in newer
+    /// Snapshots that are kept only because they contain the last copy of a root key. That key is needed to decrypt the secrets in newer
     /// snapshots.
     /// </summary>
     public List<string> KeptForRootKey { get; } = [];
@@ -107,8 +110,8 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     }
 
     /// <summary>
-    /// For each root key that the latest snapshots need, finds the newest snapshot that contains a copy of the key.
-    /// If the ID of a needed key is unknown, any root key counts as a match.
+    /// Finds the root keys that the latest <paramref name="keep"/> snapshots need. For each key, returns the newest snapshot that contains
+    /// a copy of it. If a snapshot does not record which key it needs, any root key counts as a match.
     /// </summary>
     private HashSet<string> FindKeyHolders(IEnumerable<string> timeline, int keep)
     {
@@ -138,9 +141,9 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
     }
 
     /// <summary>
-    /// Verifies the data of the oldest snapshot that will be kept, before the snapshots that precede it are removed. Reads only the packs
-    /// (files of object data) that are newer than the snapshot <paramref name="oldest"/>. Older packs are skipped because the snapshots to
-    /// be removed share them. Corruption in such a pack affects those snapshots too, so keeping them would not help.
+    /// Checks that the data of a kept snapshot is intact, before all earlier snapshots are removed. Reads only the packs (files of object
+    /// data) written after <paramref name="oldest"/>, the oldest snapshot to be removed. The earlier snapshots use the older packs too. If
+    /// one of those packs were corrupt, keeping the earlier snapshots would not save its data.
     /// </summary>
     private async Task<bool> VerifyNewDataAsync(SnapshotManifest manifest, string oldest, CancellationToken cancellationToken)
     {

@@ -9,7 +9,9 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <summary>Finds the files and objects of a snapshot that cannot be restored.</summary>
 internal static class SnapshotCheck
 {
-    /// <summary>Reports every corrupt metadata file, corrupt inline body (object data stored in the metadata) and unavailable blob.</summary>
+    /// <summary>
+    /// Reports every corrupt metadata file, corrupt inline body (object data stored in the metadata) and unavailable blob.
+    /// </summary>
     public static async Task RunAsync(
         BackupRepository repository, SnapshotManifest manifest, Func<BackupBlob, bool> isAvailable, Action<Finding> report, CancellationToken cancellationToken)
     {

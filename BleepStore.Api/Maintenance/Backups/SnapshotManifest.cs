@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 
 namespace BleepStore.Api.Maintenance.Backups;
 
-/// <summary>Describes one snapshot. It is written after all files that the snapshot needs.</summary>
+/// <summary>Describes one snapshot. The manifest is written last, after all other files of the snapshot.</summary>
 internal sealed record SnapshotManifest
 {
     /// <summary>Format 1 indexes object data by blob ID, and format 2 by <see cref="BackupBlob.Key"/>. Both can be read.</summary>
@@ -13,7 +13,7 @@ internal sealed record SnapshotManifest
 
     public int Format { get; init; } = CurrentFormat;
 
-    /// <summary>The start time of the run, as a sortable file name.</summary>
+    /// <summary>The start time of the backup, as a sortable file name.</summary>
     public required string Name { get; init; }
 
     /// <summary>The point in time that the snapshot captures.</summary>
@@ -41,7 +41,7 @@ internal sealed record SnapshotManifest
     /// <summary>The plaintext size of all versions.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>The metadata rows, in order.</summary>
+    /// <summary>The files that hold the snapshot's metadata rows, in order.</summary>
     public ImmutableArray<MetadataChunk> Metadata { get; init; } = [];
 
     /// <summary>The number of blobs and inline bodies (object data stored in the metadata) that could not be read from the store.</summary>
@@ -64,10 +64,12 @@ internal sealed record SnapshotManifest
 /// <param name="Location">Where the metadata and object data were stored.</param>
 /// <param name="Sequence">The metadata commit sequence when the backup started.</param>
 /// <param name="BootBase">
-/// Each server run starts numbering its blobs at a random value. This is the value of the latest run
-/// (<see cref="SnapshotManifest.HighestBoot"/>), or 0 if that run did not use a random value.
+/// Each boot (one run of a server) numbers its blobs from a random starting value. This is the starting value of the latest boot,
+/// <see cref="SnapshotManifest.HighestBoot"/>. It is 0 if that boot did not use a random value.
 /// </param>
-/// <param name="Receipt">The store property that holds the <see cref="BackupReceipt"/>, or null if the store was opened read-only.</param>
+/// <param name="Receipt">
+/// The name of the metadata property that holds the <see cref="BackupReceipt"/>, or null if the store was opened read-only.
+/// </param>
 internal sealed record SnapshotSource(string Timeline, string Host, string Location, long Sequence, ulong BootBase, string? Receipt = null);
 
 /// <summary>A compressed file of metadata rows. Later snapshots reuse the file if its rows have not changed.</summary>
@@ -78,7 +80,9 @@ internal sealed record MetadataChunk(string File, string Hash, int Length);
 /// <summary>Records which store a backup target belongs to.</summary>
 internal sealed record BackupIdentity(int Format, string StoreId);
 
-/// <summary>JSON serialization for backup files. The line ending is fixed because it is part of the manifest checksum.</summary>
+/// <summary>
+/// JSON serialization for backup files. Lines end in LF on every platform, because line endings affect the manifest checksum.
+/// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     WriteIndented = true,

@@ -13,10 +13,12 @@ namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
 /// Writes a snapshot's metadata rows to files called chunks. The content of the rows determines where each chunk ends. A changed row
-/// therefore affects only its own chunk, and the other chunks are reused from the previous snapshot. Also collects the blobs that the
-/// target lacks.
+/// therefore affects only its own chunk, and the other chunks are reused from the previous snapshot. This class also lists the blobs that
+/// are not yet in the backup target.
 /// </summary>
-/// <param name="rootKey">The key that all secrets must be wrapped with, or null if it is unknown.</param>
+/// <param name="rootKey">
+/// The store's root key, or null if it is unknown. The backup fails if a secret is encrypted with any other key.
+/// </param>
 internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnapshot parent, RootKey? rootKey)
 {
     private const int MinChunkBytes = 128 * 1024;
@@ -64,7 +66,7 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
         }
         finally
         {
-            // No write may outlive the run, even after an error.
+            // Wait for all pending writes, even after an error, so that none continues after the backup ends.
             await Task.WhenAll(_writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 

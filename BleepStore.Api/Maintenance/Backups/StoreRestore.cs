@@ -91,7 +91,10 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
         }
     }
 
-    /// <summary>Returns true if the blob is an entire, unencrypted, current object. Only such a blob may be stored under its S3 object key.</summary>
+    /// <summary>
+    /// Returns true if the blob is an entire, unencrypted, current object. A gateway backend (remote object storage) may name only these
+    /// blobs after the object's key.
+    /// </summary>
     private async ValueTask<bool> IsWholeObjectAsync(BlobOwner owner, CancellationToken cancellationToken)
         => owner.Key is { } key
             && await metadata.FindObjectAsync(owner.BucketId, key, cancellationToken) is { } current

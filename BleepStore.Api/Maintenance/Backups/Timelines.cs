@@ -4,12 +4,14 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Maintenance.Backups;
 
 /// <summary>
-/// Groups snapshots into timelines, one for each copy of the store that wrote them. A cloned, rolled-back or restored store starts a new timeline.
-/// Retention applies to each timeline separately, so a staging clone cannot prune production's snapshots.
+/// Groups snapshots into timelines, one for each copy of the store that wrote them. A cloned, rolled-back or restored store starts a new
+/// timeline. Retention applies to each timeline separately, so a staging clone cannot prune production's snapshots.
 /// </summary>
 internal static class Timelines
 {
-    /// <summary>The timeline of a target's first snapshot. Later timelines are named after their first snapshot.</summary>
+    /// <summary>
+    /// The name of the first timeline in a backup target. Every other timeline is named after the snapshot that starts it.
+    /// </summary>
     public const string First = "main";
 
     /// <summary>

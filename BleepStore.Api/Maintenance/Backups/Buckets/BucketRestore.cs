@@ -9,15 +9,15 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Maintenance.Backups.Buckets;
 
 /// <summary>Options for a bucket restore.</summary>
-/// <param name="Snapshot">A selector for <see cref="BackupRepository.SelectSnapshotAsync"/>.</param>
+/// <param name="Snapshot">A snapshot name, name prefix or time. See <see cref="BackupRepository.SelectSnapshotAsync"/>.</param>
 /// <param name="ToBucket">The destination, or null for the original bucket.</param>
 /// <param name="Overwrite">True to replace current objects whose content differs from the snapshot.</param>
 internal sealed record BucketRestoreSettings(
     string Bucket, string Prefix = "", string? Snapshot = null, string? ToBucket = null, bool Overwrite = false, bool IsDryRun = false);
 
 /// <summary>
-/// Restores one bucket or prefix into a running store. Each version is committed by its own conditional command, so clients can keep writing
-/// and an interrupted restore can simply be repeated.
+/// Restores one bucket or prefix into a running store. Each object version is committed separately, and only if no client has changed the
+/// object in the meantime. Clients can therefore keep writing during a restore, and an interrupted restore can be run again.
 /// </summary>
 internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, TimeProvider time)
 {
@@ -64,8 +64,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
     }
 
     /// <summary>
-    /// Selects a snapshot. Several copies of the store may have written to the target (see <see cref="Timelines"/>). To select a
-    /// snapshot that another copy wrote, the operator must give its full name.
+    /// Selects a snapshot. Several copies of the store may have written to the target (see <see cref="Timelines"/>). In that case, another
+    /// copy's snapshot is selected only if the operator gives the snapshot's full name.
     /// </summary>
     private async Task<string> SelectSnapshotAsync(BackupRepository repository, string? selector, CancellationToken cancellationToken)
     {
@@ -81,8 +81,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
             return name;
         }
 
-        // Exclude only the snapshots that are known to come from another copy of the store. A snapshot with a corrupt manifest can still be
-        // selected. The restore then fails instead of silently using an older snapshot.
+        // Exclude only the snapshots that are known to come from another copy of the store. If a snapshot's manifest is corrupt, its origin
+        // is unknown, so it is not excluded. Selecting it makes the restore fail, which is safer than silently using an older snapshot.
         var own = (await backups.FindLatestAsync(repository.Target, cancellationToken))?.Timeline;
         var foreign = snapshots.Where(snapshot => snapshot.Timeline != own).Select(snapshot => snapshot.Name);
         return BackupRepository.FindSnapshot((await repository.ListSnapshotsAsync(cancellationToken)).RemoveRange(foreign), selector)
@@ -129,7 +129,7 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
         }
     }
 
-    /// <summary>Returns false if a client changed the key in the meantime.</summary>
+    /// <summary>Returns false if a client changed the object after the steps were planned.</summary>
     private async Task<bool> TryWriteAsync(Context context, SnapshotVersion version, List<RestoreStep> steps, CancellationToken cancellationToken)
     {
         var (record, format) = (version.Record, context.Source.Manifest.Format);

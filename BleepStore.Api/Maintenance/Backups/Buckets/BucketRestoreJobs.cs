@@ -11,7 +11,9 @@ internal sealed partial class BucketRestoreJobs(BucketRestore restore, TimeProvi
 
     public BucketRestoreReport? Report { get; private set; }
 
-    /// <summary>Starts a restore, or returns false if one is running. Takes ownership of the target in both cases.</summary>
+    /// <summary>
+    /// Starts a restore, or returns false if one is running. In both cases, this class disposes <paramref name="target"/>.
+    /// </summary>
     public async ValueTask<bool> TryStartAsync(IBackupTarget target, BucketRestoreSettings settings)
     {
         var report = new BucketRestoreReport(target.Name, settings.IsDryRun);

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 /// <param name="ConflictKeys">The keys of the first <see cref="CheckRun.MaxRetainedFindings"/> conflicts.</param>
 internal sealed record BucketRestoreResult(bool DryRun, long Restored, long RestoredBytes, long Unchanged, long Conflicts, string[] ConflictKeys, string[] Notes)
 {
-    /// <summary>Identifies the line in <c>--json</c> output.</summary>
+    /// <summary>Distinguishes this record from the other lines of <c>--json</c> output.</summary>
     public string Type { get; init; } = "result";
 }
 

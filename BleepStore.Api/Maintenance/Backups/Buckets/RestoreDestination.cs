@@ -29,7 +29,7 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
 
         if (bucket.OwnerId != source.OwnerId && settings.ToBucket is null)
         {
-            throw new BackupTargetException($"Bucket {name} now belongs to another account. To give that account the objects, pass --to-bucket {name}.");
+            throw new BackupTargetException($"Bucket {name} now belongs to another account. To restore the objects into it anyway and make that account their owner, pass --to-bucket {name}.");
         }
 
         var feature = source.ObjectLockEnabled && !bucket.ObjectLockEnabled ? "Object Lock"
@@ -37,7 +37,7 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
             : null;
         if (feature is not null)
         {
-            throw new BackupTargetException($"The bucket in the snapshot uses {feature}, but {name} does not. Enable it, or restore into a new bucket with --to-bucket.");
+            throw new BackupTargetException($"The bucket in the snapshot uses {feature}, but {name} does not. Enable {feature} on {name}, or restore into a new bucket with --to-bucket.");
         }
 
         if (bucket.Configurations.ContainsKey(LifecycleConfiguration.Document.Name))
@@ -58,8 +58,8 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
         return bucket;
     }
 
-    // A version that was originally imported has another server's version ID. Some requests accept such an ID only if the bucket is
-    // recorded as the target of an import, so store an empty import record (BucketImportState) for the bucket.
+    // Versions that were imported from another S3 server keep that server's version IDs. Some requests accept such IDs only if the bucket
+    // has an import record (BucketImportState), so give the bucket an empty record.
     private async Task AllowImportedVersionIdsAsync(BucketRecord bucket, CancellationToken cancellationToken)
     {
         var command = new SetBucketConfiguration
@@ -80,8 +80,8 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
             throw new BackupTargetException($"The account that owned {source.Name} does not exist in this store. Create a bucket and pass it with --to-bucket.");
         }
 
-        // Always omit the lifecycle rules, because they could expire the objects as they arrive. If the bucket gets a new name, also omit the
-        // policy, notification and logging settings, because they refer to the original bucket.
+        // Always omit the lifecycle rules, because they could expire the objects as they arrive. If the bucket gets a new name, also omit
+        // the policy, notification and logging settings, because they refer to the original bucket.
         string[] omitted = name == source.Name
             ? [LifecycleConfiguration.Document.Name]
             : [LifecycleConfiguration.Document.Name, BucketAccess.PolicyName, NotificationConfiguration.Document.Name, LoggingConfiguration.Document.Name];

@@ -8,8 +8,8 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 internal sealed class RestoreKeys(ObjectKeys keys, StoreKeys storeKeys, RootKey rootKey)
 {
     /// <summary>
-    /// Returns the encryption record to store. If another store wrapped (encrypted) the object's data key, the data key is rewrapped with this store's
-    /// SSE-S3 key.
+    /// Returns the encryption record to store. The record contains the object's data key in wrapped (encrypted) form. If this store's
+    /// current keys cannot unwrap it, the data key is unwrapped with a key from the snapshot and rewrapped with this store's SSE-S3 key.
     /// </summary>
     /// <exception cref="InvalidDataException">The required root key or KMS key is unavailable.</exception>
     public async Task<EncryptionRecord?> ImportAsync(EncryptionRecord? record, SnapshotBucket source, bool isDryRun, CancellationToken cancellationToken)

@@ -9,14 +9,19 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 
 /// <summary>One write of a bucket restore.</summary>
 /// <param name="Order">Identifies the version to insert or repair by its position in the object's history. Higher is newer.</param>
-/// <param name="LatestOrder">See <see cref="RestoreVersion.LatestOrder"/>.</param>
+/// <param name="LatestOrder">
+/// The position of the object's latest version at planning time. See <see cref="RestoreVersion.LatestOrder"/>.
+/// </param>
 internal readonly record struct RestoreStep(RestoreMode Mode, long Order, long? LatestOrder);
 
 /// <summary>Compares a version in a snapshot with the store's versions of the same object, and decides what to write.</summary>
 internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader)
 {
-    /// <summary>Returns the writes to perform. <c>IsConflict</c> is true if the version cannot be fully restored without replacing different data.</summary>
-    /// <param name="bucket">The destination, or null if a dry run would create it.</param>
+    /// <summary>
+    /// Returns the writes to perform. <c>IsConflict</c> is true if fully restoring the version would replace data that differs from the
+    /// snapshot.
+    /// </summary>
+    /// <param name="bucket">The destination bucket, or null if it does not exist and this is a dry run.</param>
     public async Task<(List<RestoreStep> Steps, bool IsConflict)> PlanAsync(
         BucketRecord? bucket, SnapshotVersion source, bool overwrite, CancellationToken cancellationToken)
     {
@@ -78,8 +83,8 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         _ => x.Encryption?.KeyId == y.Encryption?.KeyId,
     };
 
-    // A version that is deleted during this read is reported as corrupt. That is harmless: the repair command finds that the version no
-    // longer exists and does nothing.
+    // If a client deletes the version while this method reads it, the method returns true. That is harmless: the repair command finds that
+    // the version no longer exists and does nothing.
     private async Task<bool> IsCorruptAsync(ObjectRecord version, CancellationToken cancellationToken)
     {
         try

@@ -9,7 +9,7 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 internal sealed record SnapshotVersion(SnapshotRow Row, ObjectRecord Record, List<SnapshotRow> Parts);
 
 /// <summary>One bucket in a snapshot.</summary>
-/// <param name="StoreKeys">The wrapped SSE-S3 keys of the store that was backed up.</param>
+/// <param name="StoreKeys">The SSE-S3 keys of the store that was backed up, encrypted with that store's root key.</param>
 /// <param name="FirstChunk">The index of the chunk (metadata file) where the bucket's rows start.</param>
 internal sealed record SnapshotBucket(BackupRepository Repository, SnapshotManifest Manifest, BucketRecord Record, List<StoreKeyRecord> StoreKeys, int FirstChunk)
 {
@@ -38,7 +38,9 @@ internal sealed record SnapshotBucket(BackupRepository Repository, SnapshotManif
             : new BackupCorruptException(corrupt);
     }
 
-    /// <summary>Reads the versions under a prefix in batches, ordered by key and then newest first. Incomplete uploads are excluded.</summary>
+    /// <summary>
+    /// Reads the versions under a prefix in batches, ordered by key and then newest first. Incomplete uploads are excluded.
+    /// </summary>
     public async IAsyncEnumerable<List<SnapshotVersion>> ReadAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (batch, count) = (new List<SnapshotVersion>(), 0);

@@ -10,13 +10,15 @@ using BleepStore.Metadata.Snapshots;
 namespace BleepStore.Api.Maintenance.Backups.Buckets;
 
 /// <summary>
-/// Copies one version from a backup into a live bucket. Blobs and uploads get new IDs, because the originals may still be in use or be queued
-/// for garbage collection. Encrypted data is copied as ciphertext.
+/// Copies one version from a backup into a live bucket. Blobs and uploads get new IDs, because the original IDs may still be in use or be
+/// queued for garbage collection. Encrypted data is copied as ciphertext.
 /// </summary>
 internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, PackCatalog catalog, int format, BucketRecord bucket, TimeProvider time)
 {
     /// <summary>Writes the data and commits the version.</summary>
-    /// <exception cref="InvalidDataException">The data is missing or corrupt in the backup. The key is unchanged.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The data is missing or corrupt in the backup. The object in the bucket is unchanged.
+    /// </exception>
     public async Task<WriteOutcome> WriteAsync(SnapshotVersion source, RestoreStep step, CancellationToken cancellationToken)
     {
         var version = source.Record with { Order = step.Order };
@@ -79,7 +81,7 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
     {
         if (row.Segments is not [var segment])
         {
-            return row.Segments.IsEmpty ? WrittenContent.Empty : throw new InvalidDataException("it has several segments, which only a full restore supports");
+            return row.Segments.IsEmpty ? WrittenContent.Empty : throw new InvalidDataException("its data is stored in several segments, which a bucket restore does not support; restore the whole store instead");
         }
 
         var stored = BlobWriter.ToBlob(segment);
@@ -87,7 +89,8 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
             ? new MemoryStream(InlineBody.Verify(stored.Id, row.InlineBody, stored.Length).ToArray())
             : new BackupBlobStream(catalog, BackupBlob.Of(row, segment, format));
 
-        // A gateway backend (remote object storage) can store a blob under its S3 object key. Allow that only for a current, unencrypted object.
+        // A gateway backend (remote object storage) can name a blob after the object's key. Allow that only for a current, unencrypted
+        // object. For any other blob, pass isPart: true, which prevents such naming.
         var isPlain = segment.KeySalt.IsEmpty;
         var written = await blobs.WriteAsync(bucket.Name, key, content, stored.Length, isPart: !(isCurrentObject && isPlain), dataKey: null, cancellationToken);
         return isPlain

@@ -6,12 +6,14 @@ internal static class BackupTargets
     public static bool IsS3(string name) => name.StartsWith(S3Target.Scheme, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Opens a target without performing any I/O on it.</summary>
-    /// <param name="access">Provides the S3 connection settings. Called only for S3 targets, because it loads the AWS SDK.</param>
+    /// <param name="access">
+    /// Provides the S3 connection settings. It is called only for S3 targets, so that a folder target does not load the AWS SDK.
+    /// </param>
     /// <exception cref="BackupTargetException">The name is invalid.</exception>
     public static IBackupTarget Open(string name, Func<S3Access> access)
         => IsS3(name) ? new S3Target(name, access()) : new FolderTarget(Normalize(name));
 
-    /// <summary>Returns the name without a trailing slash, as an absolute path if it is a folder.</summary>
+    /// <summary>Removes any trailing slash from the name, and converts a folder name to an absolute path.</summary>
     /// <exception cref="BackupTargetException">The name is invalid.</exception>
     public static string Normalize(string name)
         => IsS3(name) ? S3Target.Scheme + name[S3Target.Scheme.Length..].TrimEnd('/')

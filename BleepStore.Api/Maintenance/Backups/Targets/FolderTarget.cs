@@ -4,8 +4,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
 /// <summary>
-/// A backup target in a local folder. Files are written under a temporary name, synced and renamed, so a partial file is never visible. A failed
-/// fsync fails the backup but does not stop the server.
+/// A backup target in a local folder. Files are written under a temporary name, synced and renamed, so a partial file is never visible. A
+/// failed fsync fails the backup but does not stop the server.
 /// </summary>
 internal sealed class FolderTarget : IBackupTarget, IFatalErrors
 {

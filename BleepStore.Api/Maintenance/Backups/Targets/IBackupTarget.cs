@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
 /// <summary>
-/// Stores backup files. Names are relative and consist of lowercase letters, digits, <c>-</c>, <c>.</c> and <c>/</c>. All members are thread-safe
-/// and throw <see cref="BackupTargetException"/> on I/O errors.
+/// Stores backup files. File names are relative to the target and consist of lowercase letters, digits, <c>-</c>, <c>.</c> and <c>/</c>.
+/// All members are thread-safe and throw <see cref="BackupTargetException"/> on I/O errors.
 /// </summary>
 internal interface IBackupTarget : IAsyncDisposable
 {
@@ -13,13 +13,17 @@ internal interface IBackupTarget : IAsyncDisposable
     (string Bucket, string Key)? ObjectOf(string name) => null;
 
     /// <summary>Deletes the temporary files of interrupted writes. The caller must hold the target's lock.</summary>
-    /// <param name="isOwn">Receives a temporary file's intended final name, and returns true if the file may be deleted.</param>
+    /// <param name="isOwn">
+    /// Returns true if a temporary file may be deleted. The argument is the name that the file would have had after a successful write.
+    /// </param>
     ValueTask RemoveUnfinishedAsync(Func<string, bool> isOwn, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>Atomically creates or replaces a file. It is durable on return.</summary>
     ValueTask WriteAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken);
 
-    /// <summary>Fills the buffer, stopping early only at the end of the file. Returns the byte count, or null if the file does not exist.</summary>
+    /// <summary>
+    /// Fills the buffer, stopping early only at the end of the file. Returns the byte count, or null if the file does not exist.
+    /// </summary>
     ValueTask<int?> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellationToken);
 
     /// <summary>Lists a folder recursively, in name order.</summary>

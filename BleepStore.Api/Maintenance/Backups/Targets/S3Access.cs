@@ -24,7 +24,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
     /// Takes each setting from the first source that has it: the arguments, the environment variables, or the AWS profile. Sends no
     /// request.
     /// </summary>
-    /// <param name="service">The service suffix of <c>AWS_ENDPOINT_URL_*</c>.</param>
+    /// <param name="service">Selects the endpoint environment variable. For example, <c>S3</c> selects <c>AWS_ENDPOINT_URL_S3</c>.</param>
     /// <exception cref="BackupTargetException">The profile is missing or unreadable.</exception>
     public static S3Access Read(string? endpointUrl, string? region, bool useManagedIdentity, IReadOnlyDictionary<string, string> environment, string service = "S3")
     {

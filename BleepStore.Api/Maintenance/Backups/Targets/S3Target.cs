@@ -8,7 +8,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Maintenance.Backups.Targets;
 
-/// <summary>A backup target in a bucket or prefix of any S3 server. Each file is one atomic PUT.</summary>
+/// <summary>A backup target in a bucket or prefix of any S3 server. Each file is written with one atomic PUT.</summary>
 internal sealed class S3Target : IBackupTarget
 {
     public const string Scheme = "s3://";
